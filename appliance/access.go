@@ -15,17 +15,18 @@ import (
 	"redhen/provision/p2p/netaddr"
 )
 
-// ACCESS.md lists what each kind of credential may do. A test checks it against all routes.
+// ACCESS.md lists what each kind of credential may do. A test checks that list against all routes.
 
-// accessScope is what a keeper's request needs.
+// accessScope is the level of access that a keeper's request requires.
 type accessScope int
 
 const (
-	scopeRead  accessScope = iota // any password of the keeper, also that of an app
-	scopeWrite                    // the password of the keeper's account
+	scopeRead  accessScope = iota // any password of the keeper, including an app password
+	scopeWrite                    // only the password of the keeper's account
 )
 
-// registerKeeperRoutes serves the part of the local API that the keeper of this box may use over the network.
+// registerKeeperRoutes registers the routes of the local API that the keeper of this box may use
+// over the network.
 func (a *Appliance) registerKeeperRoutes(mux *http.ServeMux) {
 	local, read, change := a.localAPIHandler(), a.keeperAuthCheck(scopeRead), a.keeperAuthCheck(scopeWrite)
 	for _, route := range []string{"GET /v1/status", "GET /v1/diary", "GET /v1/update"} {
@@ -37,7 +38,7 @@ func (a *Appliance) registerKeeperRoutes(mux *http.ServeMux) {
 	monitoring := a.apiConfig()
 	monitoring.BoxInfo = func() api.BoxInfo {
 		b := a.BoxInfo()
-		b.ClaimCode = "" // it would reset the keeper's password
+		b.ClaimCode = "" // the claim code would allow a reset of the keeper's password
 		return b
 	}
 	withoutCode := api.NewHandler(monitoring)
@@ -57,14 +58,15 @@ func (a *Appliance) registerKeeperRoutes(mux *http.ServeMux) {
 	}
 }
 
-// keeperAuthCheck returns a check that lets the keeper of this box through, by name and password. It
-// answers everybody else.
+// keeperAuthCheck returns a function that reports whether a request carries the login name and
+// password of this box's keeper. When the function returns false, it has already written an error
+// response.
 func (a *Appliance) keeperAuthCheck(required accessScope) func(http.ResponseWriter, *http.Request) bool {
 	auth := dav.NewPasswordAuthenticator(a.accounts, account.DigestRealm, nil)
 	return func(w http.ResponseWriter, r *http.Request) bool {
 		who, err := auth.Authenticate(w.Header(), r)
 		if err != nil {
-			if required == scopeWrite { // Digest knows only app passwords, and clients prefer it
+			if required == scopeWrite { // Digest works only with app passwords, and clients prefer it to Basic
 				w.Header()["Www-Authenticate"] = slices.DeleteFunc(w.Header()["Www-Authenticate"], func(c string) bool { return strings.HasPrefix(c, "Digest") })
 			}
 			dav.WriteAuthError(w, i18n.ForRequest(r), err, "update.who")
@@ -83,14 +85,15 @@ func (a *Appliance) keeperAuthCheck(required accessScope) func(http.ResponseWrit
 	}
 }
 
-// usesAppPassword reports whether an authenticated request came with an app password.
+// usesAppPassword reports whether an authenticated request used an app password.
 func usesAppPassword(r *http.Request) bool {
 	_, password, basic := r.BasicAuth()
 	return !basic || account.IsAppPassword(password)
 }
 
-// guardKeeperRoute lets a keeper's program through, and no page of another site that has a
-// browser send what its keeper does not see.
+// guardKeeperRoute passes a request to next only if allowed accepts it. It also protects against
+// cross-site request forgery, in which a page of another site makes the keeper's browser send a
+// request without the keeper's knowledge.
 func guardKeeperRoute(allowed func(http.ResponseWriter, *http.Request) bool, next http.Handler) http.Handler {
 	return http.NewCrossOriginProtection().Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if allowed(w, r) {
@@ -100,14 +103,15 @@ func guardKeeperRoute(allowed func(http.ResponseWriter, *http.Request) bool, nex
 }
 
 // isPlaintextFromInternet reports whether a request came from the internet without encryption.
-// Computers at home may have public IPv6 addresses; those do not count.
+// Computers on the home network may have public IPv6 addresses, and do not count as the internet.
 func isPlaintextFromInternet(r *http.Request) bool {
 	from, _ := netip.ParseAddrPort(r.RemoteAddr)
 	addr := from.Addr().Unmap()
 	return r.TLS == nil && netaddr.IsPublic(addr) && !lan.CurrentInterfaces().IsHomeAddr(addr)
 }
 
-// rejectInternetPlaintext refuses requests that come from the internet without encryption, except for /healthz.
+// rejectInternetPlaintext refuses requests that come from the internet without encryption, except
+// for /healthz.
 func rejectInternetPlaintext(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// mutant: serve plain HTTP to the internet
@@ -119,5 +123,5 @@ func rejectInternetPlaintext(next http.Handler) http.Handler {
 	})
 }
 
-// PageRoutes returns the patterns of all pages, sorted.
+// PageRoutes returns the sorted route patterns of the web UI.
 func (a *Appliance) PageRoutes() []string { return a.webServer.Routes() }

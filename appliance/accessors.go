@@ -15,35 +15,36 @@ import (
 	"redhen/raftnode"
 )
 
-// What follows is for programs that bring doors of their own. It works between
-// Open and the end of Run.
+// The following accessors are for programs that provide their own frontends. They are valid from
+// Open until Run returns.
 
-// Circle is what people decide about the circle.
+// Circle returns the component through which users administer the circle.
 func (a *Appliance) Circle() *circle.Circle { return a.circle }
 
-// FirstBoot is what the card asked for, and how far that is.
+// FirstBoot returns the component that applies the settings on the SD card and reports its
+// progress.
 func (a *Appliance) FirstBoot() *firstboot.Setup { return a.firstBoot }
 
-// Accounts is who may come in.
+// Accounts returns the component that authenticates users.
 func (a *Appliance) Accounts() *account.Authenticator { return a.accounts }
 
-// Rejoiner is how boxes that were given up come home.
+// Rejoiner returns the component through which boxes that were removed from the circle rejoin it.
 func (a *Appliance) Rejoiner() *rejoin.Manager { return a.rejoiner }
 
-// Drills are the fire drills of the circle.
+// Drills returns the component that runs the circle's fire drills.
 func (a *Appliance) Drills() *drill.Runner { return a.drills }
 
-// Node is this box's part in the shards.
+// Node returns the Raft node, which runs this box's replicas.
 func (a *Appliance) Node() *raftnode.Node { return a.node }
 
-// Host is the links to the other boxes.
+// Host returns the p2p host, which maintains the connections to the other boxes.
 func (a *Appliance) Host() *p2p.Host { return a.host }
 
-// StatusMonitor is how the circle is, seen from here.
+// StatusMonitor returns the component that reports the health of the circle as this box sees it.
 func (a *Appliance) StatusMonitor() *status.Monitor { return a.statusMonitor }
 
-// Space returns an account's view of a space, space.ErrNotFound when it may not
-// see one of that name.
+// Space returns an account's view of the named space. It returns [space.ErrNotFound] if the account
+// has no access to a space of that name.
 func (a *Appliance) Space(ctx context.Context, account ident.AccountID, name string) (*space.FS, error) {
 	return a.spaceProvider().Space(ctx, account, name)
 }

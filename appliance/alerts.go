@@ -31,10 +31,11 @@ func (a *Appliance) newAlerter() *alert.Notifier {
 	})
 }
 
-// Alerter calls people who do not look at the pages.
+// Alerter returns the component that alerts users who do not look at the web UI.
 func (a *Appliance) Alerter() *alert.Notifier { return a.alerter }
 
-// publicURL is where the pages are from everywhere, empty while they are not.
+// publicURL returns the URL at which the web UI is reachable from the internet. It returns "" if
+// the circle has no public name or this box has no certificate for the name.
 func (a *Appliance) publicURL() string {
 	if names := a.public.domain.HostNames(); len(names) > 0 && a.public.certs.HasValidCert(names[0]) {
 		return "https://" + names[0]
@@ -42,15 +43,16 @@ func (a *Appliance) publicURL() string {
 	return ""
 }
 
-// userNotifications are what a person's apps show.
+// userNotifications returns the notifications that a user's apps display.
 func (a *Appliance) userNotifications(r *http.Request, who ident.AccountID, login string) ([]status.Notification, error) {
 	list, err := a.webServer.Notices(r, who, login)
 	return append(list, a.alerter.ResolvedNotices(who, i18n.FromContext(r.Context()))...), err
 }
 
-// circleLeader is the box that leads the circle's own records, empty while none does.
+// circleLeader returns the box that leads the shard of the circle state, or "" if there is no
+// leader.
 func (a *Appliance) circleLeader(ctx context.Context) ident.BoxID {
-	st, _ := a.node.Status(ctx) // a node that does not answer knows of none
+	st, _ := a.node.Status(ctx) // if the node does not respond, no leader is known
 	for _, s := range st.Shards {
 		if s.Shard == ident.CircleShard && !s.Partitioned {
 			return s.Leader

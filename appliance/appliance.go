@@ -1,6 +1,22 @@
-// Package appliance assembles a box from its parts and runs them as one: the raft
-// log, the chunks, the links to the other boxes, the node, and the doors by which
-// people come in.
+// Package appliance assembles the components of a box and runs them together: the Raft log, the
+// chunk store, the connections to other boxes, the Raft node, and the HTTP frontends for users and
+// their clients.
+//
+// # Terms
+//
+//   - The circle state is the replicated data about the circle itself, such as accounts and
+//     settings. It includes the roster, which lists the boxes of the circle.
+//   - A space is a tree of files: those of a user, an album or a site. A shard is one Raft group,
+//     and a replica is one box's copy of a shard. The placement of a shard says which boxes should
+//     hold replicas.
+//   - A chunk is a piece of a file, named by its hash.
+//   - An era is a period in the history of a shard. A new era begins when the shard continues
+//     without most of its voters.
+//   - To claim a new box is to become its keeper. A gift is a box that a keeper has prepared for a
+//     friend. A drill is a rehearsal of the loss of a house.
+//   - The format level identifies the data formats that all boxes of a circle can read.
+//   - A release is on trial after an update until it is confirmed. Until then the box may roll back
+//     to the previous release.
 package appliance
 
 import (
@@ -61,53 +77,54 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// DefaultP2PPort is the port that boxes use among themselves.
+// DefaultP2PPort is the default port for traffic between boxes.
 const DefaultP2PPort = 4717
 
-// Config says how a box runs. Dir is needed; zero values mean the defaults.
+// Config configures a box. Dir is required. The zero value of any other field selects its default.
 type Config struct {
-	Dir       string // state directory: everything the box keeps is below it
-	HTTPAddr  string // where the pages are, "host:port"; "" = nowhere
-	HTTPSAddr string // where visitors from the internet come in, "host:port"; "" = nowhere
-	// HTTPSOptional: the box goes on when that cannot be opened.
+	Dir       string // state directory; the box stores all its data below it
+	HTTPAddr  string // "host:port" of the web UI; "" disables it
+	HTTPSAddr string // "host:port" for visitors from the internet; "" disables it
+	// HTTPSOptional lets the box start even if it cannot listen on HTTPSAddr.
 	HTTPSOptional bool
-	P2PPort       int          // TCP and UDP port for the other boxes; 0 = any free one
-	P2PListenIP   netip.Addr   // the one address for the other boxes; zero = all of the machine
-	BootDir       string       // the mounted FAT partition of the card that the box started from; "" = none
-	EnableLAN     bool         // find members, and answer for names, on the local network; ask the router for a port
-	Logger        *slog.Logger // nil = none
+	P2PPort       int          // TCP and UDP port for other boxes; 0 means any free port
+	P2PListenIP   netip.Addr   // the only IP address to listen on for other boxes; zero means all
+	BootDir       string       // mount point of the boot SD card's FAT partition; "" if there is none
+	EnableLAN     bool         // use mDNS for peers and names, and ask the router to forward a port
+	Logger        *slog.Logger // nil disables logging
 
-	RentedRelays []addrbook.RentedRelay // relays that belong to no circle, through which this one may be reached
+	RentedRelays []addrbook.RentedRelay // relays outside any circle through which this circle can be reached
 
-	PromoteAfter       time.Duration // see raftnode.Config
-	EvictionNoticeHour time.Duration // the same
+	PromoteAfter       time.Duration // see [raftnode.Config]
+	EvictionNoticeHour time.Duration // see [raftnode.Config]
 
-	RetryDelay time.Duration // the first pause of a box that is stuck; it grows to six times that. 0 = 5 seconds
+	RetryDelay time.Duration // initial retry delay of a degraded box, growing to six times that; 0 means 5s
 
-	CertCheckInterval time.Duration // how often certificates are looked at; 0 = 10 minutes
+	CertCheckInterval time.Duration // time between certificate checks; 0 means 10 minutes
 
-	AlertHour time.Duration // see alarm.Config
+	AlertHour time.Duration // see [alert.Config]
 
-	Wifi         *WifiConfig    // nil = somebody else looks after the radio, or there is none
-	Panel        Panel          // screen and light; they are the caller's to close
-	Update       *update.Config // where the box has its releases; nil: it takes none
-	Clock        *Clock         // of a machine that keeps no time while it is off; nil: it does
-	CanaryPeriod time.Duration  // how long a release does well at a friend's before it is taken; 0 = update.DefaultCanaryPeriod
+	Wifi         *WifiConfig    // nil if the machine has no Wi-Fi or other software manages it
+	Panel        Panel          // screen and status light; the caller must close them
+	Update       *update.Config // where the box installs releases; nil disables updates
+	Clock        *Clock         // for a machine without a real-time clock; nil otherwise
+	CanaryPeriod time.Duration  // how long a release must run well on a peer first; 0 means [update.DefaultCanaryPeriod]
 
-	UpdatePollInterval time.Duration // between two looks at what friends have; 0 = ten minutes
+	UpdatePollInterval time.Duration // time between checks of the peers' releases; 0 means 10 minutes
 
-	InheritanceDelay time.Duration    // the running time of an inheritance; 0 = 30 days
-	PasswordHashCost account.HashCost // of new passwords; zero = what a small board can bear
+	InheritanceDelay time.Duration    // running time before an heir inherits a box; 0 means 30 days
+	PasswordHashCost account.HashCost // hash cost of new passwords; zero suits a small board
 
-	// What a machine gives, for tests that give it themselves.
-	MachineFS         fs.FS                                               // /sys and /proc, rooted at /; nil = the machine's
-	FreeSpace         func() (int64, error)                               // the bytes that are free for chunks; nil = those on the disk of Dir
-	OverrideP2PConfig func(p2p.Config) p2p.Config                         // puts the links on another internet; nil = the machine's
-	ListenSocket      func(dir string) (net.Listener, error)              // opens the local door; nil = api.Listen
-	ListenHTTP        func(network, address string) (net.Listener, error) // opens that of the pages; nil = net.Listen
-	SendMail          alert.SendFunc                                      // nil = mail.Send
+	// The following fields let tests replace what the machine normally provides.
+	MachineFS         fs.FS                                               // /sys and /proc, rooted at /; nil means the real file system
+	FreeSpace         func() (int64, error)                               // bytes available for chunks; nil measures the disk of Dir
+	OverrideP2PConfig func(p2p.Config) p2p.Config                         // moves peer traffic to another network; nil means the real one
+	ListenSocket      func(dir string) (net.Listener, error)              // opens the local API socket; nil means [api.Listen]
+	ListenHTTP        func(network, address string) (net.Listener, error) // opens the listener of the web UI; nil means net.Listen
+	SendMail          alert.SendFunc                                      // nil means [mail.Send]
 }
 
+// validate checks the required fields and fills in the defaults.
 func (c *Config) validate() error {
 	if c.Dir == "" {
 		return errors.New("a box needs a state directory")
@@ -137,7 +154,7 @@ func (c *Config) validate() error {
 type Appliance struct {
 	cfg                 Config
 	log                 *slog.Logger
-	id                  ident.BoxID // that of key, unless the box is keyless
+	id                  ident.BoxID // derived from key, unless the box is keyless
 	key                 ident.Key
 	unlockStateDir      func()
 	raftLog             *raftlog.Log
@@ -148,7 +165,7 @@ type Appliance struct {
 	accounts            *account.Authenticator
 	revocations         *revocation.Store
 	circle              *circle.Circle
-	handover            *handover.Manager // nil at a keyless box
+	handover            *handover.Manager // nil on a keyless box
 	rejoiner            *rejoin.Manager
 	staleRosterNotifier *staleroster.Syncer
 	restoreDetector     *restore.Detector
@@ -156,49 +173,49 @@ type Appliance struct {
 	splitManager        *circlesplit.Manager
 	statusMonitor       *status.Monitor
 	alerter             *alert.Notifier
-	importJobs          *jobs.Manager      // nil without http
-	shareLinks          *sharelink.Manager // likewise
+	importJobs          *jobs.Manager      // nil if HTTP is disabled
+	shareLinks          *sharelink.Manager // nil if HTTP is disabled
 	drills              *drill.Runner
-	firstBoot           *firstboot.Setup    // what the card asks for
-	wifiControl         *wifiController     // nil when somebody else looks after the radio
-	socketListener      net.Listener        // of programs on this machine
-	httpListener        net.Listener        // of people; nil = none
-	webServer           *web.Server         // nil without http
-	siteGate            *access.Gate        // likewise
-	nextcloudHandler    *nextcloud.Frontend // nil without http
-	shared              sharedServices      // by the pages and the apps
-	languagePrefs       *langpref.Store     // in which language people are spoken to
-	public              publicAccess        // the circle's name in the world
-	updater             *update.Updater     // nil where it takes no releases
+	firstBoot           *firstboot.Setup    // applies the settings on the SD card
+	wifiControl         *wifiController     // nil if the box does not manage Wi-Fi
+	socketListener      net.Listener        // serves the local API to clients on this machine
+	httpListener        net.Listener        // serves users; nil if HTTP is disabled
+	webServer           *web.Server         // nil if HTTP is disabled
+	siteGate            *access.Gate        // nil if HTTP is disabled
+	nextcloudHandler    *nextcloud.Frontend // only served if HTTP is enabled
+	shared              sharedServices      // used by both the web UI and the Nextcloud frontend
+	languagePrefs       *langpref.Store     // each user's preferred language
+	public              publicAccess        // access from the internet under the circle's public name
+	updater             *update.Updater     // nil if updates are disabled
 	hasPublicName       atomic.Bool         // remote access is set up, so the router may forward the web ports
-	lastKnownOnTrial    atomic.Bool         // see onTrialSystem
-	dataDisks           *dataDiskManager    // nil without a card
+	lastKnownOnTrial    atomic.Bool         // last known trial state; see isReleaseOnTrial
+	dataDisks           *dataDiskManager    // nil unless the box runs from an SD card
 
-	claimCode  string // for a fresh box, a gift, and a forgotten password
-	hasDisplay bool   // its screen has a display, as far as is known
+	claimCode  string // for an unclaimed box, a gift, and a forgotten password
+	hasDisplay bool   // a display is known to be connected to the screen output
 
-	dataFoundAtStart recovery.DiskState // of a circle, at the start
-	keyFiles         keyfile.FilePair   // as they were found
+	dataFoundAtStart recovery.DiskState // what data of a circle was on the disk at startup
+	keyFiles         keyfile.FilePair   // the key files as found at startup
 	keyRepaired      bool
-	keyless          bool                            // it does nothing but show its files
+	keyless          bool                            // the key is lost, so the box only serves its files for reading
 	identity         atomic.Pointer[identityRecord]  // never nil
-	fallbackReason   atomic.Pointer[degraded.Reason] // of a stand-in, which has no storage, links or circle; else nil
+	fallbackReason   atomic.Pointer[degraded.Reason] // set only on a fallback server, which has no storage, peers or circle
 
-	memoryBudget *budget.Budget // of all requests
+	memoryBudget *budget.Budget // shared by all requests
 
-	releaseTooOld bool // for its circle: it does nothing but take an update
+	releaseTooOld bool // too old for its circle, so the box only waits for an update
 
-	repairedStateFiles []string // files that had gone bad, and were put right at the start
+	repairedStateFiles []string // corrupt state files that were repaired at startup
 
-	resetSignal chan struct{} // capacity 1: the box is to begin anew
+	resetSignal chan struct{} // signals a reset; has capacity 1
 
-	hostStarted      bool            // the host runs
-	baseServices     *errgroup.Group // what the node stands on
+	hostStarted      bool            // host.Run has been started
+	baseServices     *errgroup.Group // runs the Raft log, host and transport, on which the node depends
 	stopBaseServices context.CancelFunc
 }
 
-// Open opens everything that is on the box's disk, and its ports. The box is
-// reachable, and answers, once Run is called.
+// Open opens the box's storage and its ports. The box is reachable and answers requests only once
+// Run is called.
 func Open(cfg Config) (*Appliance, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
@@ -212,11 +229,12 @@ func newAppliance(cfg Config) *Appliance {
 	return a
 }
 
-// openAppliance is Open; demoteOldReplica is called when nothing is left to open but the port of the pages.
+// openAppliance implements Open. It calls releasePort when only the HTTP listener remains to be
+// opened, so that a fallback server can release that port.
 func openAppliance(cfg Config, releasePort func()) (_ *Appliance, err error) {
 	a := newAppliance(cfg)
 	defer func() {
-		if p := recover(); p != nil { // by what is on the disk, perhaps, and then at every start
+		if p := recover(); p != nil { // data on the disk may cause a panic, and then does so at every start
 			a.log.Error("start panics", "stack", string(debug.Stack()))
 			err = fmt.Errorf("panic: %v", p)
 		}
@@ -230,7 +248,7 @@ func openAppliance(cfg Config, releasePort func()) (_ *Appliance, err error) {
 		}
 	}
 	releasePort()
-	if isArchivePending(cfg.Dir) { // at the stand-in, meanwhile
+	if isArchivePending(cfg.Dir) { // the reset was requested through the fallback server in the meantime
 		return nil, raftnode.ErrRestartRequired
 	}
 	if err := a.openHTTPListener(); err != nil {
@@ -239,6 +257,8 @@ func openAppliance(cfg Config, releasePort func()) (_ *Appliance, err error) {
 	return a, nil
 }
 
+// openStateDir locks the state directory, repairs corrupt state files, and completes a pending
+// reset.
 func (a *Appliance) openStateDir() error {
 	unlock, err := statedir.AcquireLock(a.cfg.Dir)
 	if err != nil {
@@ -263,8 +283,8 @@ func (a *Appliance) openStorage() (err error) {
 	return err
 }
 
-// openRaftLog opens the log; a damaged one is kept aside, and the node comes back
-// without it under new numbers.
+// openRaftLog opens the Raft log. If the log is corrupt, openRaftLog quarantines it and opens an
+// empty one. The node then rejoins its shards under new replica IDs.
 func openRaftLog(dir string, log *slog.Logger) (*raftlog.Log, error) {
 	cfg := raftlog.Config{Dir: dir, Logger: log, FreeSpace: freeSpaceFunc(filepath.Dir(dir))}
 	l, err := raftlog.Open(cfg)
@@ -279,7 +299,7 @@ func openRaftLog(dir string, log *slog.Logger) (*raftlog.Log, error) {
 	return raftlog.Open(cfg)
 }
 
-// salvageRaftLog reads what can be read of the log that was set aside last.
+// salvageRaftLog returns the readable entries of the most recently quarantined Raft log.
 func (a *Appliance) salvageRaftLog() (raftlog.EntriesByShard, error) {
 	quarantined, err := fs.Glob(os.DirFS(a.cfg.Dir), statedir.RaftLogDir+statedir.SuffixQuarantined+"*")
 	if err != nil || len(quarantined) == 0 {
@@ -288,15 +308,16 @@ func (a *Appliance) salvageRaftLog() (raftlog.EntriesByShard, error) {
 	return raftlog.Salvage(raftlog.Config{Dir: filepath.Join(a.cfg.Dir, slices.Max(quarantined)), Logger: a.log})
 }
 
-// keeperReserveDivisor: the last tenth of the disk is for the keeper's own files.
+// keeperReserveDivisor reserves the last tenth of the disk for the keeper's own files.
 const keeperReserveDivisor = 10
 
-// freeSpaceFunc says how much is free on the disk of a directory.
+// freeSpaceFunc returns a function that reports the free bytes on the disk that contains dir.
 func freeSpaceFunc(dir string) func() (int64, error) {
 	return func() (int64, error) { return vfs.FreeSpace(dir) }
 }
 
-// openNetworkAndNode opens the host and the node, and starts what the node stands on.
+// openNetworkAndNode opens the p2p host and the Raft node. It starts the services on which the node
+// depends: the Raft log, the host and the transport.
 func (a *Appliance) openNetworkAndNode() (err error) {
 	hostConfig := p2p.Config{
 		Key: a.key, Port: a.cfg.P2PPort, ListenIP: a.cfg.P2PListenIP, Dir: a.cfg.Dir,
@@ -334,16 +355,17 @@ func (a *Appliance) openNetworkAndNode() (err error) {
 	return nil
 }
 
-// uploadLimit is what the keeper of this box gives of its uplink now, in bytes per
-// second; zero is all of it.
+// uploadLimit returns the upload bandwidth that the keeper of this box currently allows, in bytes
+// per second. Zero means unlimited.
 func (a *Appliance) uploadLimit(time.Time) (limit int64) {
-	_ = a.node.ViewCircleState(func(v circlestate.View) error { // without a circle there is no limit
+	_ = a.node.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no limit
 		limit = v.BoxSettings(a.id).UploadLimitAt(a.localTime())
 		return nil
 	})
 	return limit
 }
 
+// openCircleServices opens the accounts and the components that administer and monitor the circle.
 func (a *Appliance) openCircleServices() (err error) {
 	hasher := account.NewHasher(a.cfg.PasswordHashCost)
 	a.revocations = revocation.Open(revocation.Config{Box: a.id, Node: a.node, File: filepath.Join(a.cfg.Dir, statedir.RevokedSessionsFile), Logger: a.log})
@@ -400,7 +422,8 @@ func (a *Appliance) openCircleServices() (err error) {
 	return nil
 }
 
-// openRestoreDetector also takes a keeper's word from the card, before any sync client is answered.
+// openRestoreDetector opens the detector for restores from a backup. A keeper can report a restore
+// with a flag file on the SD card. That file is read here, before any sync client gets a response.
 func (a *Appliance) openRestoreDetector() {
 	if a.cfg.BootDir != "" {
 		reported, err := seed.ConsumeRestoredFlag(seed.DirVolume(a.cfg.BootDir))
@@ -414,7 +437,8 @@ func (a *Appliance) openRestoreDetector() {
 	a.restoreDetector = restore.Open(restore.Config{Box: a.id, StateDir: a.cfg.Dir, Node: a.node, Logger: a.log})
 }
 
-// openFirstBoot takes over what the card says.
+// openFirstBoot loads the settings from the SD card, and creates the Wi-Fi controller if the box
+// manages Wi-Fi.
 func (a *Appliance) openFirstBoot() {
 	cfg := firstboot.Config{
 		SeedStore: seed.FileStore(filepath.Join(a.cfg.Dir, statedir.SeedConfigFile)), Circle: a.circle,
@@ -429,7 +453,8 @@ func (a *Appliance) openFirstBoot() {
 	}
 }
 
-// circleChanged is closed at the next change of the circle; a stand-in has none.
+// circleChanged returns a channel that is closed at the next change of the circle state. It returns
+// nil on a fallback server.
 func (a *Appliance) circleChanged() <-chan struct{} {
 	if a.node == nil {
 		return nil
@@ -437,7 +462,7 @@ func (a *Appliance) circleChanged() <-chan struct{} {
 	return a.node.CircleChanged()
 }
 
-// currentRoster is who belongs to the circle, nil where that is not known.
+// currentRoster returns the roster of the circle, or nil if the roster is not known.
 func (a *Appliance) currentRoster() *roster.State {
 	if a.circle == nil {
 		return nil
@@ -445,7 +470,7 @@ func (a *Appliance) currentRoster() *roster.State {
 	return a.circle.Roster()
 }
 
-// bootFaults is what the start of the system found wrong, a sentence each.
+// bootFaults returns the faults that the system detected while booting.
 func (a *Appliance) bootFaults() []layout.Fault {
 	found, err := layout.ReadFaults(a.cfg.MachineFS)
 	if err != nil {
@@ -454,7 +479,7 @@ func (a *Appliance) bootFaults() []layout.Fault {
 	return found
 }
 
-// cardProblems are what is wrong with the card, for the report.
+// cardProblems returns the problems with the SD card, for the status report.
 func (a *Appliance) cardProblems() (all []status.Translatable) {
 	for _, p := range a.firstBoot.State().Problems {
 		all = append(all, p)
@@ -462,7 +487,8 @@ func (a *Appliance) cardProblems() (all []status.Translatable) {
 	return all
 }
 
-// canonicalPath is a path as the kernel's list of mounts has it, as well as can be told.
+// canonicalPath returns dir as an absolute path without symbolic links, the form that the kernel's
+// mount table uses. A step that fails is skipped.
 func canonicalPath(dir string) string {
 	if abs, err := filepath.Abs(dir); err == nil {
 		dir = abs
@@ -473,8 +499,9 @@ func canonicalPath(dir string) string {
 	return dir
 }
 
-// localTime is the time, on the clock of the place that the card names. It is for dates: a time in
-// a zone has no monotonic reading, so its differences jump when the clock is set.
+// localTime returns the current time in the time zone that the SD card's settings name. Use it only
+// for dates. A time that is converted to a zone has no monotonic reading, so differences between
+// such times jump when the clock is set.
 func (a *Appliance) localTime() time.Time {
 	if zone, err := time.LoadLocation(a.firstBoot.Seed().TimeZone); err == nil && a.firstBoot.Seed().TimeZone != "" {
 		return time.Now().In(zone)
@@ -482,14 +509,15 @@ func (a *Appliance) localTime() time.Time {
 	return time.Now()
 }
 
-// ownRosterEntry is this box in the roster, zero while it is in no circle.
+// ownRosterEntry returns the roster entry of this box, or the zero value if the box is in no
+// circle.
 func (a *Appliance) ownRosterEntry() roster.Box {
 	me, _ := a.circle.Roster().Box(a.id)
 	return me
 }
 
-// Run runs the box until ctx ends: then the doors close, leadership moves to other
-// houses, and everything is put down safely. It returns the reason when it ends by itself.
+// Run runs the box until ctx is done. It then closes the frontends, transfers leadership to other
+// houses, and shuts everything down safely. If the box stops on its own, Run returns the reason.
 func (a *Appliance) Run(ctx context.Context) error {
 	defer a.close()
 	if a.releaseTooOld {
@@ -499,7 +527,7 @@ func (a *Appliance) Run(ctx context.Context) error {
 		return a.runKeyless(ctx)
 	}
 	group, ctx := errgroup.WithContext(ctx)
-	nodeCtx, stopNode := context.WithCancel(context.WithoutCancel(ctx)) // what is under way at the doors needs the node
+	nodeCtx, stopNode := context.WithCancel(context.WithoutCancel(ctx)) // requests in progress still need the node
 	group.Go(func() error { return wrapServiceError("node", a.node.Run(nodeCtx)) })
 	group.Go(func() error { return wrapServiceError("members", a.circle.FollowMembers(nodeCtx)) })
 	group.Go(func() error { return wrapServiceError("retirement", a.circle.ResumeRetire(ctx)) })
@@ -537,6 +565,7 @@ func (a *Appliance) Run(ctx context.Context) error {
 	return group.Wait()
 }
 
+// wrapServiceError prefixes a non-nil error with the name of the service that returned it.
 func wrapServiceError(name string, err error) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
@@ -544,16 +573,16 @@ func wrapServiceError(name string, err error) error {
 	return nil
 }
 
-// close puts down what Open took up, in the opposite order.
+// close releases what Open acquired, in reverse order.
 func (a *Appliance) close() {
 	for _, l := range []net.Listener{a.socketListener, a.httpListener, a.public.httpsListener} {
 		if l != nil {
-			l.Close() // closed already after serving
+			l.Close() // already closed if it was serving
 		}
 	}
 	a.stopBaseServices()
 	if a.host != nil && !a.hostStarted {
-		a.host.Close() // its ports must be free again; it never ran
+		a.host.Close() // the host never ran, but its ports must be released
 	}
 	if a.baseServices != nil {
 		if err := a.baseServices.Wait(); err != nil {
@@ -564,7 +593,7 @@ func (a *Appliance) close() {
 		a.node.Close()
 	}
 	if a.baseServices == nil && a.raftLog != nil {
-		a.raftLog.Close() // it never ran, and has nothing to put down
+		a.raftLog.Close() // the log never ran, so it has nothing to flush
 	}
 	if a.chunks != nil {
 		if err := a.chunks.Close(); err != nil {
@@ -574,7 +603,7 @@ func (a *Appliance) close() {
 	a.unlockStateDir()
 }
 
-// Addr returns the address of the pages, empty when there are none.
+// Addr returns the address of the web UI, or "" if HTTP is disabled.
 func (a *Appliance) Addr() string {
 	if a.httpListener == nil {
 		return ""
@@ -582,7 +611,8 @@ func (a *Appliance) Addr() string {
 	return a.httpListener.Addr().String()
 }
 
-// rejoinStatus tells the status who is not at home.
+// rejoinStatus tells the status monitor whether this box was removed from the circle, which removed
+// boxes want to rejoin, and whether the circle's history has diverged.
 func (a *Appliance) rejoinStatus() (removed *status.Expulsion, rejoining []status.RejoinRequest, diverged *status.SplitBrain) {
 	if o := a.rejoiner.Removal(); o != nil {
 		removed = &status.Expulsion{Since: o.Since, Box: o.Box, House: o.House, TooOld: o.TooOld}

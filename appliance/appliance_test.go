@@ -23,10 +23,10 @@ import (
 
 const testPassword = "a good enough password"
 
-// testTimeout is for what takes a moment on a machine that has nothing else to do.
+// testTimeout is a generous limit for operations that take only a moment on an idle machine.
 const testTimeout = 3 * time.Minute
 
-// testBox is a box that runs in this process.
+// testBox is a box that runs in the test process.
 type testBox struct {
 	*Appliance
 	cancel    context.CancelFunc
@@ -37,7 +37,7 @@ func testConfig(dir string) Config {
 	return Config{Dir: dir, HTTPAddr: "127.0.0.1:0", P2PListenIP: netip.MustParseAddr("127.0.0.1"), PromoteAfter: time.Second}
 }
 
-// startBox runs a box until the test ends.
+// startBox starts a box that runs until the test ends.
 func startBox(t testing.TB, dir string, options ...func(*Config)) *testBox {
 	t.Helper()
 	cfg := testConfig(dir)
@@ -55,7 +55,7 @@ func startBox(t testing.TB, dir string, options ...func(*Config)) *testBox {
 	return b
 }
 
-// stop ends the box; it may be called twice.
+// stop stops the box. It may be called more than once.
 func (b *testBox) stop(t testing.TB) {
 	t.Helper()
 	b.cancel()
@@ -78,7 +78,7 @@ func (b *testBox) createCircle(t testing.TB) {
 	}
 }
 
-// doRequest sends a request of anna's, or of a stranger without a password.
+// doRequest sends an HTTP request as the user anna, or anonymously if pass is empty.
 func (b *testBox) doRequest(t *testing.T, method, path, pass string, body io.Reader) (status int, header http.Header, text string) {
 	t.Helper()
 	req, err := http.NewRequest(method, "http://"+b.Addr()+path, body)
@@ -118,7 +118,7 @@ func TestFrontends_RouteAndAuthenticateRequests(t *testing.T) {
 		t.Errorf("WebDAV with a wrong password: %d", status)
 	}
 	quotaPattern := regexp.MustCompile(`<D:quota-available-bytes>[1-9]\d+<`)
-	for _, path := range []string{"/", "/dav/", "/dav/anna/"} { // Windows begins at the top
+	for _, path := range []string{"/", "/dav/", "/dav/anna/"} { // Windows starts at the root
 		if status, head, _ := b.doRequest(t, "OPTIONS", path, "", nil); status != 200 || head.Get("MS-Author-Via") != "DAV" {
 			t.Errorf("OPTIONS %s: %d, %v", path, status, head)
 		}
@@ -134,7 +134,7 @@ func TestFrontends_RouteAndAuthenticateRequests(t *testing.T) {
 	}
 }
 
-// What a box was told it knows after a restart: its key, its circle, its files.
+// A box still has its key, its circle and its files after a restart.
 func TestRestart_PreservesKeyCircleAndFiles(t *testing.T) {
 	dir := t.TempDir()
 	b := startBox(t, dir)
@@ -153,7 +153,7 @@ func TestRestart_PreservesKeyCircleAndFiles(t *testing.T) {
 	}
 }
 
-// A request that is under way when the box is told to end gets its answer.
+// A request that is in progress when the box is told to stop still gets its response.
 func TestShutdown_LetsUploadsFinish(t *testing.T) {
 	b := startBox(t, t.TempDir())
 	b.createCircle(t)
@@ -169,7 +169,7 @@ func TestShutdown_LetsUploadsFinish(t *testing.T) {
 			panic(err)
 		}
 		req.SetBasicAuth("anna", testPassword)
-		req.Header.Set("Expect", "100-continue") // the body is sent when the door reads it
+		req.Header.Set("Expect", "100-continue") // the client sends the body once the handler starts to read it
 		resp, err := (&http.Client{Transport: &http.Transport{ExpectContinueTimeout: testTimeout}}).Do(req)
 		if err != nil {
 			t.Error(err)
@@ -189,7 +189,7 @@ func TestShutdown_LetsUploadsFinish(t *testing.T) {
 	}
 }
 
-// waitUntilRefused waits until nobody listens at an address.
+// waitUntilRefused waits until connections to addr are refused.
 func waitUntilRefused(t *testing.T, addr string) {
 	t.Helper()
 	waitUntil(t, "nobody listens any more", func() bool {
@@ -201,7 +201,7 @@ func waitUntilRefused(t *testing.T, addr string) {
 	})
 }
 
-// What cannot start gives back what it took, and can start later.
+// An Open that fails releases what it has acquired, so that a later Open succeeds.
 func TestOpen_ReleasesResourcesOnFailure(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -249,7 +249,8 @@ func TestSocket_AccessibleOnlyToOwner(t *testing.T) {
 	}
 }
 
-// Rule: a box of which a part hangs gives no sign of life. Here the node takes no turns yet.
+// A box with a hung component does not answer health checks. The test simulates the hang with a
+// node that is not running yet.
 func TestHealthz_SilentWhileNodeHangs(t *testing.T) {
 	a, err := Open(testConfig(t.TempDir()))
 	if err != nil {
@@ -274,7 +275,7 @@ func TestHealthz_SilentWhileNodeHangs(t *testing.T) {
 	}
 }
 
-// Rule: that a box hung, and went on by itself, stands in the diary, once.
+// The event log records exactly once that a box hung and was restarted.
 func TestEventLog_RecordsHangOnce(t *testing.T) {
 	dir, machine := t.TempDir(), boardtest.NewFS("pi4")
 	boardtest.SetFile(machine, layout.HangMarkerPath[1:], string(layout.EncodeHangMarker(time.Unix(1_800_000_000, 0))))
@@ -303,7 +304,7 @@ func TestEventLog_RecordsHangOnce(t *testing.T) {
 		}
 	}
 	b.stop(t)
-	b = startBox(t, dir, withMachine) // as after a crash: the word is still there
+	b = startBox(t, dir, withMachine) // as after a crash, the hang marker is still there
 	if err := b.reportPreviousHang(t.Context()); err != nil || countEvents(b) != 1 {
 		t.Errorf("it stands there %d times, %v", countEvents(b), err)
 	}

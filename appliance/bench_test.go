@@ -18,7 +18,7 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// benchClient is anna at a box on the loopback: her programs, and her browser.
+// benchClient acts as the user anna's clients and browser toward a box on the loopback interface.
 type benchClient struct {
 	b      *testing.B
 	box    *testBox
@@ -35,7 +35,7 @@ func newBenchClient(b *testing.B) *benchClient {
 	return a
 }
 
-// doRequest reads a whole answer, and returns its length.
+// doRequest sends a request, reads the whole response, and returns the length of its body.
 func (a *benchClient) doRequest(method, path string, body io.Reader, header ...string) int64 {
 	r, err := http.NewRequest(method, "http://"+a.box.Addr()+path, body)
 	if err != nil {
@@ -58,7 +58,8 @@ func (a *benchClient) doRequest(method, path string, body io.Reader, header ...s
 	return n
 }
 
-// cpuTimePerOp runs the loop of a benchmark, and returns the processor time of one turn, without that of the thread which asks.
+// cpuTimePerOp runs a benchmark loop and returns the CPU time of one iteration. It excludes the
+// time of the calling thread, which acts as the client.
 func cpuTimePerOp(b *testing.B, iteration func()) time.Duration {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -77,7 +78,7 @@ func cpuTimePerOp(b *testing.B, iteration func()) time.Duration {
 	return (used(syscall.RUSAGE_SELF) - used(syscall.RUSAGE_THREAD) - before) / time.Duration(b.N)
 }
 
-// BenchmarkThousandNames lists a folder of 1,000 photos at each door of a whole box.
+// BenchmarkThousandNames lists a folder of 1,000 photos through each frontend of a complete box.
 func BenchmarkThousandNames(b *testing.B) {
 	a := newBenchClient(b)
 	a.doRequest("MKCOL", "/dav/anna/Summer", nil)
@@ -99,14 +100,15 @@ func BenchmarkThousandNames(b *testing.B) {
 	}
 }
 
-// randomBytes returns bytes in which no chunk is like another.
+// randomBytes returns size pseudo-random bytes, in which no two chunks are equal.
 func randomBytes(size int) []byte {
 	b := make([]byte, size)
 	rand.NewChaCha8([32]byte{}).Read(b)
 	return b
 }
 
-// BenchmarkDownload is the processor time for a gigabyte. GODEBUG=cpu.sha=off plays a Raspberry Pi 4.
+// BenchmarkDownload measures the CPU time per gigabyte downloaded. Set GODEBUG=cpu.sha=off to
+// approximate a Raspberry Pi 4.
 func BenchmarkDownload(b *testing.B) {
 	a := newBenchClient(b)
 	a.doRequest("MKCOL", "/dav/anna/Films", nil)
@@ -127,7 +129,8 @@ func BenchmarkDownload(b *testing.B) {
 	}
 }
 
-// BenchmarkUpload is the same for a gigabyte that is new to the box. The client's writing is counted, too.
+// BenchmarkUpload measures the CPU time per gigabyte of uploaded data that is new to the box. The
+// client's time for writing is included.
 func BenchmarkUpload(b *testing.B) {
 	a, body, iteration := newBenchClient(b), randomBytes(100<<20), uint64(0)
 	took := cpuTimePerOp(b, func() {

@@ -7,15 +7,16 @@ import (
 	"redhen/board/clock"
 )
 
-// Clock is that of a machine, which keeps no time while it is off. Set is needed.
+// Clock gives access to the system clock of a machine that does not keep time while it is off. Set
+// is required.
 type Clock struct {
 	Set          func(time.Time) error
-	Now          func() time.Time // nil = time.Now
-	PollInterval time.Duration    // between two looks at those of friends; 0 = a minute
+	Now          func() time.Time // nil means time.Now
+	PollInterval time.Duration    // time between checks of the peers' clocks; 0 means one minute
 }
 
-// runClockSync sets the clock of a box that has no chip for it by those of its friends,
-// until ctx ends: they know the time where the internet's time is out of reach.
+// runClockSync sets the clock of a box without a real-time clock from the clocks of its peers,
+// until ctx is done. The peers know the time even when internet time servers are unreachable.
 func (a *Appliance) runClockSync(ctx context.Context) error {
 	if a.cfg.Clock == nil {
 		return nil
@@ -28,7 +29,7 @@ func (a *Appliance) runClockSync(ctx context.Context) error {
 		c.PollInterval = time.Minute
 	}
 	f := &clock.PeerSyncer{Now: c.Now, Set: c.Set}
-	f.Sync(nil) // a first look, which sets nothing
+	f.Sync(nil) // records a first reading and does not set the clock
 	for {
 		changed, wait := a.node.CircleChanged(), c.PollInterval
 		hasPeerClock, err := a.syncClockOnce(f)
@@ -36,23 +37,25 @@ func (a *Appliance) runClockSync(ctx context.Context) error {
 			a.log.Debug("clocks of friends", "err", err)
 		}
 		if hasPeerClock {
-			changed = nil // it is not in a hurry any more
+			changed = nil // once a peer's clock is known, polling is enough
 		} else {
 			wait = min(wait, initialClockPollInterval)
 		}
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-changed: // it is let in: who logs in next should be so by the right clock
+		case <-changed: // the box may have joined a circle, and the next login needs the right time
 		case <-time.After(wait):
 		}
 	}
 }
 
-// initialClockPollInterval is how soon a box that has heard of no friend's clock yet looks again.
+// initialClockPollInterval is the polling interval while the box has not yet learned any peer's
+// clock.
 const initialClockPollInterval = 5 * time.Second
 
-// syncClockOnce reports whether it has heard of any friend's clock.
+// syncClockOnce sets the clock if it is behind the clocks of the peers. It reports whether any
+// peer's clock is known.
 func (a *Appliance) syncClockOnce(f *clock.PeerSyncer) (hasPeerClock bool, err error) {
 	if !a.circle.IsClaimed() {
 		return false, nil

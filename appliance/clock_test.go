@@ -8,8 +8,8 @@ import (
 	"redhen/images/layout"
 )
 
-// A box whose clock went on from a week ago has it set by a friend's; the friend's own
-// clock, which is ahead, stays.
+// A box whose clock is a week behind sets it from a peer's clock. The peer's clock, which is ahead,
+// does not change.
 func TestClockSync_SetsSlowClockFromPeer(t *testing.T) {
 	var set, ahead atomic.Pointer[time.Time]
 	behind := &Clock{

@@ -9,16 +9,17 @@ import (
 	"redhen/board/wifi/hotspot"
 )
 
-// connectivity is what a box knows of its own way to the internet.
+// connectivity is what a box knows about its own connection to the internet.
 type connectivity struct {
-	HasAddress        bool // a network gave it an address, and it is on that now
-	InternetReachable bool // not known to be without internet
-	HasCable          bool // a cable leads somewhere
-	HasRadio          bool // there is one
+	HasAddress        bool // the box is connected to a network that assigned it an address
+	InternetReachable bool // the internet is not known to be unreachable
+	HasCable          bool // a network cable is connected
+	HasRadio          bool // the box has a Wi-Fi radio
 	WifiState         wifi.State
 }
 
-// networkProblem is what keeps this box from reaching anybody: nobody else is to blame then.
+// networkProblem returns the local problem that stops this box from reaching any peer, or the zero
+// value if there is none. While there is such a problem, no other box is to blame.
 func (a *Appliance) networkProblem() firstboot.NetworkProblem {
 	w := connectivity{InternetReachable: !a.host.IsOffline(), HasCable: wifi.HasEthernetLink(a.cfg.MachineFS)}
 	if a.wifiControl != nil {
@@ -52,8 +53,8 @@ func (w connectivity) networkProblem() firstboot.NetworkProblem {
 	return firstboot.NetworkProblem{MessageKey: "snag.cable"}
 }
 
-// hasAssignedAddress reports whether an interface leads to a network that gave it an address. One
-// whose cable was pulled keeps that, but does not run.
+// hasAssignedAddress reports whether an interface is connected to a network that assigned it an
+// address. An interface whose cable was unplugged keeps its address, but is not running.
 func hasAssignedAddress(i net.Interface) bool {
 	const upAndRunning = net.FlagUp | net.FlagRunning
 	addrs, err := i.Addrs()
@@ -68,5 +69,5 @@ func hasAssignedAddress(i net.Interface) bool {
 	return false
 }
 
-// hotspotAddr is where the box is on the network that it opens itself.
+// hotspotAddr is the address of the box on its own setup hotspot.
 var hotspotAddr = netip.MustParseAddr(hotspot.BoxIP)

@@ -9,8 +9,8 @@ import (
 	"redhen/board/wifi"
 )
 
-// TestNetworkProblem_HasMessageForEachCause: each thing that is missing has a sentence of its own, and a friend is
-// blamed only when nothing is.
+// Each local network problem has its own message. A peer is blamed only if there is no local
+// problem.
 func TestNetworkProblem_HasMessageForEachCause(t *testing.T) {
 	failedWifi := func(t wifi.JoinFailure) wifi.State { return wifi.State{Failure: t, Network: "Attic"} }
 	for want, w := range map[string]connectivity{
@@ -35,7 +35,7 @@ func TestNetworkProblem_HasMessageForEachCause(t *testing.T) {
 	}
 }
 
-// TestHasAssignedAddress_FalseWithoutCable: an address that was left behind is no network.
+// An interface that has kept its address after its cable was unplugged does not count as connected.
 func TestHasAssignedAddress_FalseWithoutCable(t *testing.T) {
 	all, err := net.Interfaces()
 	if err != nil {

@@ -6,14 +6,19 @@ import (
 	"redhen/appliance/account/cookie"
 )
 
-// withSiteIsolation puts the gate of the sites before the circle's doors, and keeps those from what sites try.
+// withSiteIsolation puts the access gate of the hosted sites in front of the circle's own
+// frontends. It also protects those frontends from the sites, which could otherwise plant cookies
+// or embed responses.
 func (a *Appliance) withSiteIsolation(next http.Handler) http.Handler {
 	cookies := cookie.Filter{IsOwnHost: a.webServer.IsOwnHost, CircleLevel: a.node.Level, TrustsPlainToken: a.acceptsLegacyCookie}
 	return cookies.Middleware(a.siteGate.Middleware(denyEmbedding(next)))
 }
 
-// acceptsLegacyCookie lets people stay logged in whose browser met no box between an update and the rise of the level: a
-// circle of one box, for one. Until its first site nobody can have planted a cookie, and such tokens run out in a month.
+// acceptsLegacyCookie reports whether a session token in the plain, unprefixed cookie is still
+// accepted after the format level has risen. This keeps users logged in whose browser contacted no
+// box between the update and the rise of the level, as happens in a circle of one box. The
+// exception is safe because nobody can have planted a cookie before the circle's first site exists,
+// and because such tokens expire within a month.
 func (a *Appliance) acceptsLegacyCookie(token string) bool {
 	if !a.accounts.IsLevelOneToken(token) {
 		return false
@@ -22,11 +27,13 @@ func (a *Appliance) acceptsLegacyCookie(token string) bool {
 	return err == nil && len(sites) == 0
 }
 
-// denyEmbedding has browsers give no answer to a page of another origin: not as a picture, a script or a frame. That also holds
-// for what they get by a password that they remember, and over plain http, where they do not say who asks.
+// denyEmbedding sets headers that stop browsers from giving a response to a page of another origin,
+// whether as an image, a script or a frame. The headers also cover responses that a browser gets
+// with a remembered password, and plain HTTP, where browsers do not say which site made the
+// request.
 func denyEmbedding(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/healthz" { // which start pages ask for
+		if r.URL.Path != "/healthz" { // start pages request this path from another origin
 			w.Header().Set("Cross-Origin-Resource-Policy", "same-origin")
 			w.Header().Set("X-Frame-Options", "DENY")
 		}

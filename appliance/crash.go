@@ -10,19 +10,21 @@ import (
 	"redhen/provision/statedir"
 )
 
-// crashFile is the file into which the runtime writes why the process dies, while a box is young. Nothing
-// catches a panic of any goroutine, so it is the next process that tells. Kills and power cuts write nothing.
-// All of it is done as far as the disk allows: no box stops for it.
+// crashFile is the path of the file to which the Go runtime writes the cause of a crash shortly
+// after the box starts. A process cannot recover from a panic in an arbitrary goroutine, so the
+// next process reports the crash. A kill or a power cut writes nothing. All methods are best
+// effort: a disk error here never stops the box.
 type crashFile string
 
 func crashFileIn(dir string) crashFile {
 	return crashFile(filepath.Join(dir, statedir.CrashReportFile))
 }
 
-// previousCrashHeader begins the note of a run that follows a crash.
+// previousCrashHeader is the first line of the crash file of a run that follows a crash.
 const previousCrashHeader = "the run before this one crashed\n"
 
-// read returns the first line of what the last run died with, and whether the one before died, too.
+// read returns the first line of the last run's crash output, and whether the run before that one
+// also crashed.
 func (n crashFile) read() (cause string, crashedTwice bool) {
 	f, err := os.Open(string(n))
 	if err != nil {
@@ -35,21 +37,22 @@ func (n crashFile) read() (cause string, crashedTwice bool) {
 	return cause, before && cause != ""
 }
 
-// startRecording makes it the note of this run.
+// startRecording truncates the file and directs the crash output of this run to it.
 func (n crashFile) startRecording() {
 	last, _ := n.read()
 	f, err := os.OpenFile(string(n), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return
 	}
-	defer f.Close() // the runtime has a descriptor of its own
+	defer f.Close() // the runtime has its own file descriptor
 	if last != "" {
 		f.WriteString(previousCrashHeader)
 	}
 	debug.SetCrashOutput(f, debug.CrashOptions{})
 }
 
-// stopRecording says that this run did not die young.
+// stopRecording stops recording and removes the file, which shows that this run did not crash
+// early.
 func (n crashFile) stopRecording() {
 	debug.SetCrashOutput(nil, debug.CrashOptions{})
 	os.Remove(string(n))

@@ -10,7 +10,8 @@ import (
 	"redhen/appliance/health/degraded"
 )
 
-// Rule: a box whose process dies soon after every start has a page in between, and is tried again.
+// If the process crashes soon after every start, the next start serves a fallback page and then
+// tries the box again.
 func TestServe_ShowsFallbackPageAfterCrashLoop(t *testing.T) {
 	const crashEnvVar = "REDHEN_TEST_DYING"
 	if dir := os.Getenv(crashEnvVar); dir != "" {

@@ -17,10 +17,11 @@ import (
 	"redhen/raftnode"
 )
 
-// A box that lacks its key or its circle's records runs, so that it can heal or show its files. One gate
-// stands before each of its doors, and says what it lacks.
+// A box that has lost its key or its circle state still runs, so that it can recover or serve its
+// files for reading. A gate in front of each frontend tells clients what is missing.
 
-// DegradedReason says why the box cannot do its work now; zero: it can.
+// DegradedReason returns the reason why the box cannot operate normally, or the zero value if it
+// can.
 func (a *Appliance) DegradedReason() degraded.Reason {
 	if why := a.fallbackReason.Load(); why != nil {
 		return *why
@@ -44,7 +45,8 @@ func (a *Appliance) DegradedReason() degraded.Reason {
 	return degraded.Reason{Code: degraded.CodeNoCircleState}
 }
 
-// waitForCircleState waits while the box lacks its circle's records, and reports whether that ended before ctx did.
+// waitForCircleState blocks while the box lacks its circle state. It returns false if ctx is done
+// first.
 func (a *Appliance) waitForCircleState(ctx context.Context) bool {
 	for {
 		changed := a.node.CircleChanged()
@@ -59,7 +61,8 @@ func (a *Appliance) waitForCircleState(ctx context.Context) bool {
 	}
 }
 
-// runFirstBoot does what the card asks for, once the box knows whose it is.
+// runFirstBoot applies the settings on the SD card, once the box knows whether it belongs to a
+// circle and to which.
 func (a *Appliance) runFirstBoot(ctx context.Context) error {
 	if !a.waitForCircleState(ctx) {
 		return nil
@@ -67,10 +70,12 @@ func (a *Appliance) runFirstBoot(ctx context.Context) error {
 	return a.firstBoot.Run(ctx)
 }
 
-// replayGracePeriod is how long after its start a box is given to find its records in its log, before anybody is alarmed.
+// replayGracePeriod is how long after startup a box may take to recover its circle state from its
+// log before clients are told that the box is degraded.
 const replayGracePeriod = 2 * time.Second
 
-// gateWhenDegraded has shut answer in the place of open while the box is stuck.
+// gateWhenDegraded returns a handler that normally passes requests to open. While the box is
+// degraded, it uses the handler that whenDegraded returns instead.
 func (a *Appliance) gateWhenDegraded(open http.Handler, whenDegraded func(degraded.Reason) http.Handler) http.Handler {
 	replayDeadline := time.Now().Add(replayGracePeriod)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -88,14 +93,15 @@ func (a *Appliance) gateWhenDegraded(open http.Handler, whenDegraded func(degrad
 	})
 }
 
-// gateLocalAPI stands before the door of commands.
+// gateLocalAPI puts the gate for degraded mode in front of the local API.
 func (a *Appliance) gateLocalAPI(open http.Handler) http.Handler {
 	return a.gateWhenDegraded(open, api.DegradedAPI{BoxInfo: a.BoxInfo, Reset: a.ArchiveAndReset, FullAPI: open, Logger: a.log}.Handler)
 }
 
-// gateNetworkHandler stands before the doors of people and their programs.
+// gateNetworkHandler puts the gate for degraded mode in front of the frontends for users and their
+// clients.
 func (a *Appliance) gateNetworkHandler(open http.Handler) http.Handler {
-	pages := sync.OnceValues(a.newDegradedPages) // most boxes never need them
+	pages := sync.OnceValues(a.newDegradedPages) // most boxes never need these pages
 	return a.gateWhenDegraded(open, func(why degraded.Reason) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			// mutant: take writes without a key
@@ -122,7 +128,8 @@ func (a *Appliance) newDegradedPages() (*web.DegradedServer, error) {
 	return web.NewDegradedServer(cfg)
 }
 
-// isReadOrLoginRequest reports whether a request is one of those by which people log in and read.
+// isReadOrLoginRequest reports whether a request is one that users need in order to log in, log out
+// or read files.
 func isReadOrLoginRequest(r *http.Request) bool {
 	top, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 	switch r.Method {
@@ -134,7 +141,8 @@ func isReadOrLoginRequest(r *http.Request) bool {
 	return r.Method == http.MethodPost && (top == "login" || top == "logout")
 }
 
-// runKeyless runs no more of a box than reading needs. It has no key, so it meets nobody.
+// runKeyless runs only the services that are needed to read files. The box has no key, so it does
+// not connect to its peers.
 func (a *Appliance) runKeyless(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	nodeCtx, stopNode := context.WithCancel(context.WithoutCancel(ctx))
@@ -149,7 +157,7 @@ func (a *Appliance) runKeyless(ctx context.Context) error {
 	return group.Wait()
 }
 
-// startRescueServices runs what lets its keeper find a box that is stuck, and help it.
+// startRescueServices starts the services that let a keeper find a degraded box and repair it.
 func (a *Appliance) startRescueServices(ctx context.Context, group *errgroup.Group) {
 	group.Go(func() error { return wrapServiceError("wifi", a.runWifi(ctx)) })
 	group.Go(func() error { return wrapServiceError("stick", a.importWifiFromUSB(ctx)) })
@@ -158,7 +166,8 @@ func (a *Appliance) startRescueServices(ctx context.Context, group *errgroup.Gro
 	group.Go(func() error { return wrapServiceError("card", a.handleCardResetRequest(ctx)) })
 }
 
-// waitForKeyFileChange returns raftnode.ErrRestartRequired when somebody has put another key file there.
+// waitForKeyFileChange returns [raftnode.ErrRestartRequired] when someone has replaced the key
+// file, or nil when ctx is done.
 func (a *Appliance) waitForKeyFileChange(ctx context.Context) error {
 	for !a.keyFiles.HasChanged() {
 		select {

@@ -35,9 +35,10 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-var letterContent = strings.Repeat("dear hen, ", 20_000) // too long to lie in a state
+var letterContent = strings.Repeat("dear hen, ", 20_000) // too large to be stored inline in the catalog
 
-// newUsedStateDir is the state directory of a box that is alone in its circle, and has a letter.
+// newUsedStateDir returns the state directory and the ID of a stopped box that is the only member
+// of its circle and stores one file, letter.txt.
 func newUsedStateDir(t *testing.T) (dir string, id ident.BoxID) {
 	t.Helper()
 	dir = t.TempDir()
@@ -68,7 +69,8 @@ func removeFiles(t *testing.T, dir string, names ...string) {
 
 func withFastRetry(c *Config) { c.RetryDelay = 20 * time.Millisecond }
 
-// assertDegraded sees that browsers, programs and commands are told the same.
+// assertDegraded checks that browsers, clients and commands all get the degraded reason with the
+// given code.
 func assertDegraded(t *testing.T, dir, webAddr string, code degraded.Code) {
 	t.Helper()
 	for _, request := range []string{"GET /", "GET /claim", "POST /claim", "POST /join", "POST /found", "POST /receive", "POST /wifi", "PUT /dav/anna/x", "POST /v1/anew"} {
@@ -91,14 +93,15 @@ func assertDegraded(t *testing.T, dir, webAddr string, code degraded.Code) {
 	}
 }
 
-// Rule: any one thing of a circle is enough for a box not to be new, and then it gets no new key.
+// Any single remnant of a circle is enough for a box not to count as new. Such a box does not
+// generate a new key.
 func TestOpen_TreatsBoxAsNewOnlyWithoutCircleData(t *testing.T) {
 	t.Parallel()
 	used, _ := newUsedStateDir(t)
 	for _, name := range []string{statedir.ChunksDir, statedir.RaftLogDir, statedir.ShardsDir, statedir.MembersFile, statedir.NameplateFile} {
 		dir := t.TempDir()
 		must(t, os.Rename(filepath.Join(used, name), filepath.Join(dir, name)))
-		if name != statedir.NameplateFile { // without its key, that may be of an earlier life
+		if name != statedir.NameplateFile { // without its key, an identity record may date from before a reset
 			if a, err := Open(testConfig(dir)); err == nil {
 				a.close()
 			}
@@ -114,13 +117,13 @@ func TestOpen_TreatsBoxAsNewOnlyWithoutCircleData(t *testing.T) {
 		b.stop(t)
 	}
 	removeFiles(t, used, statedir.MembersFile+statedir.SuffixNew)
-	b := startBox(t, used) // a key, and notes
+	b := startBox(t, used) // only a key and state files are left
 	b.stop(t)
 	startBox(t, used).createCircle(t)
 }
 
-// Rule: a box without its records says so everywhere, does nothing that a card asks of a new one, and
-// begins anew by a file there, with nothing thrown away.
+// A box without its circle state reports that on every interface, and ignores the SD card's
+// instructions for a new box. A flag file on the card resets the box without deleting any data.
 func TestDegraded_WithoutCircleState(t *testing.T) {
 	t.Parallel()
 	dir, old := newUsedStateDir(t)
@@ -156,7 +159,8 @@ func TestDegraded_WithoutCircleState(t *testing.T) {
 	}
 }
 
-// Rule: a key heals from its spare. Without one people fetch their files, and nothing is taken, until it is back.
+// A lost key is restored from its backup copy. If both copies are lost, users can still read their
+// files, but the box accepts no writes until the key is back.
 func TestDegraded_WithoutKey(t *testing.T) {
 	t.Parallel()
 	dir, id := newUsedStateDir(t)
@@ -192,7 +196,8 @@ func TestDegraded_WithoutKey(t *testing.T) {
 	}
 }
 
-// crawlWebUI has anna follow every link and form but the log-out, and returns what she gets. All must work.
+// crawlWebUI follows every link and submits every form as the user anna, except for the logout. It
+// returns the response bodies by path, and fails the test on any server error.
 func crawlWebUI(t *testing.T, b *testBox, from ...string) map[string]string {
 	t.Helper()
 	jar, _ := cookiejar.New(nil)
@@ -223,7 +228,7 @@ func crawlWebUI(t *testing.T, b *testBox, from ...string) map[string]string {
 	return pages
 }
 
-// startEvents are those of a box that is served.
+// startEvents receives the box info each time Serve starts a box or a fallback server.
 type startEvents chan api.BoxInfo
 
 func serveInBackground(t *testing.T, dir string, options ...func(*Config)) startEvents {
@@ -256,7 +261,8 @@ func (s startEvents) waitUntilOperational(t *testing.T) api.BoxInfo {
 	}
 }
 
-// Rule: whatever ends a start is said at the usual address, and the box starts by itself once it can.
+// The cause of a failed start is shown at the usual address, and the box starts on its own once the
+// cause is gone.
 func TestServe_ShowsFallbackPageAfterFailedStart(t *testing.T) {
 	t.Parallel()
 	dir, id := newUsedStateDir(t)
@@ -272,7 +278,7 @@ func TestServe_ShowsFallbackPageAfterFailedStart(t *testing.T) {
 			if light := <-d.lightStates; light != panel.LEDError {
 				t.Errorf("light: %v", light)
 			}
-			must(t, errors.Join(os.Symlink(away, away+".link"), os.Rename(away+".link", path))) // in one step
+			must(t, errors.Join(os.Symlink(away, away+".link"), os.Rename(away+".link", path))) // replaces the file atomically
 			if now := s.waitUntilOperational(t); now.ID != id || !now.Claimed || now.WebAddress != first.WebAddress {
 				t.Errorf("afterwards: %+v", now)
 			}
@@ -280,7 +286,8 @@ func TestServe_ShowsFallbackPageAfterFailedStart(t *testing.T) {
 	}
 }
 
-// Rule: so it is with a start that fails when all is open, and with a box that ends.
+// Serve also falls back and retries if a start fails in its last step, and if a running box stops
+// with an error.
 func TestServe_RetriesAfterPanicOrStop(t *testing.T) {
 	t.Parallel()
 	dir, _ := newUsedStateDir(t)
@@ -288,7 +295,7 @@ func TestServe_RetriesAfterPanicOrStop(t *testing.T) {
 	s := serveInBackground(t, dir, func(c *Config) {
 		c.ListenSocket = func(dir string) (net.Listener, error) {
 			l, err := api.Listen(dir)
-			switch calls.Add(1) { // every other one is a stand-in's
+			switch calls.Add(1) { // every second call comes from a fallback server
 			case 1:
 				l.Close()
 				panic("a bad byte")
@@ -314,7 +321,8 @@ type onTrialSystem struct{ update.System }
 
 func (onTrialSystem) OnTrial() (bool, error) { return true, nil }
 
-// Rule: no page stands in for a release on trial, nor for what its caller got wrong.
+// Serve returns the error and runs no fallback server if a release is on trial or if the caller has
+// to fix the problem.
 func TestServe_ReturnsFatalErrors(t *testing.T) {
 	t.Parallel()
 	running, broken := startBox(t, t.TempDir()), t.TempDir()
@@ -337,7 +345,7 @@ func TestServe_ReturnsFatalErrors(t *testing.T) {
 	}
 }
 
-// Rule: a founding that was cut short can be done again, at once and after a restart.
+// An interrupted creation of a circle can be repeated, both at once and after a restart.
 func TestCreateCircle_CanRetryAfterInterruption(t *testing.T) {
 	t.Parallel()
 	cancelledCtx, cancel := context.WithCancel(t.Context())
@@ -354,7 +362,8 @@ func TestCreateCircle_CanRetryAfterInterruption(t *testing.T) {
 	}
 }
 
-// Rule: on its own network, whose password only its keeper has, a box that is stuck can be given another Wi-Fi.
+// A degraded box accepts new Wi-Fi settings through its setup hotspot, whose password only the
+// keeper has.
 func TestDegraded_AcceptsWifiSettingsOnHotspot(t *testing.T) {
 	cfg := testConfig(t.TempDir())
 	cfg.Wifi = &WifiConfig{}

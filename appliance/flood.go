@@ -15,17 +15,18 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// minFloodReportInterval is how often the diary tells of floods at one relay at most: a relay that
-// lies does not fill it.
+// minFloodReportInterval is the minimum time between two logged flood reports from the same relay.
+// It stops a relay that sends false reports from filling the event log.
 const minFloodReportInterval = 50 * time.Minute
 
-// floodReportLimiter is when each relay told of one last.
+// floodReportLimiter records when each relay last reported a flood of connections.
 type floodReportLimiter struct {
 	mu         sync.Mutex
 	lastReport map[ident.BoxID]time.Time
 }
 
-// allowReport reports whether a relay may tell of a flood now, and has it count.
+// allowReport reports whether the relay may report a flood now. If so, it records the time of the
+// report.
 func (f *floodReportLimiter) allowReport(relay ident.BoxID, now time.Time) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -39,14 +40,16 @@ func (f *floodReportLimiter) allowReport(relay ident.BoxID, now time.Time) bool 
 	return true
 }
 
-// forgetReport has it not count.
+// forgetReport discards the relay's last report, so that the report does not count against the
+// limit.
 func (f *floodReportLimiter) forgetReport(relay ident.BoxID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	delete(f.lastReport, relay)
 }
 
-// reportLocalFlood has the diary say that strangers crowd this box's door.
+// reportLocalFlood records in the event log that a flood of connections has hit this box's public
+// listener.
 func (a *Appliance) reportLocalFlood(f ingress.FloodReport) {
 	a.log.Warn("visitors turned away", "number", f.Refused)
 	ctx, done := context.WithTimeout(context.Background(), time.Minute)
@@ -58,8 +61,8 @@ func (a *Appliance) reportLocalFlood(f ingress.FloodReport) {
 	}
 }
 
-// handleRelayFloodReport has the diary say that strangers crowd the door of a relay, unless it has
-// just said so.
+// handleRelayFloodReport receives a relay's report of a connection flood and records it in the
+// event log, unless a report from that relay was recorded recently.
 func (a *Appliance) handleRelayFloodReport(ctx context.Context, from ident.BoxID, s p2p.Stream) {
 	held := a.host.ActiveRentedRelays()
 	i := slices.IndexFunc(held, func(r addrbook.RentedRelay) bool { return r.Box == from })
@@ -82,7 +85,8 @@ func (a *Appliance) handleRelayFloodReport(ctx context.Context, from ident.BoxID
 	}
 }
 
-// recordFloodEvent writes a row of the diary, about pairs of a key and a value.
+// recordFloodEvent appends a flood event to the event log. The attrs are alternating keys and
+// values.
 func (a *Appliance) recordFloodEvent(ctx context.Context, kind string, f ingress.FloodReport, attrs ...string) error {
 	e := &circlestate.Event{Type: kind, Attrs: map[string]string{"n": strconv.Itoa(f.Refused)}}
 	for pair := range slices.Chunk(attrs, 2) {

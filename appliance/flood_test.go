@@ -19,13 +19,13 @@ import (
 	"redhen/provision/p2p/addrbook"
 )
 
-// floodListener has strangers who say nothing sensible come to a door, more than are told of.
+// floodListener opens enough connections that send invalid data to addr to trigger a flood report.
 func floodListener(t *testing.T, addr string) {
 	t.Helper()
-	for range 300 { // 200 that are turned away within a minute are a crowd
+	for range 300 { // 200 refused connections within a minute count as a flood
 		c, err := net.Dial("tcp", addr)
 		if err != nil {
-			continue // turned away at once
+			continue // refused at once
 		}
 		io.WriteString(c, "GET / HTTP/1.1\r\n\r\n")
 		io.Copy(io.Discard, c)
@@ -33,7 +33,7 @@ func floodListener(t *testing.T, addr string) {
 	}
 }
 
-// Rule: when strangers crowd the door of a relay, the diary of the circle says so, once.
+// When a relay is flooded with connections, the circle's event log records that once.
 func TestEventLog_RecordsRelayFloodOnce(t *testing.T) {
 	b := startBox(t, t.TempDir())
 	b.createCircle(t)
@@ -62,9 +62,9 @@ func TestEventLog_RecordsRelayFloodOnce(t *testing.T) {
 	floodListener(t, relayAddr)
 	want := fmt.Sprintf("Strangers crowded the rented relay at %s: 200 or more were turned away.", at)
 	b.waitForEvent(t, want)
-	openStream := func(ctx context.Context, _ ident.BoxID, _ string) (p2p.Stream, error) { // as a relay would that began again
+	openStream := func(ctx context.Context, _ ident.BoxID, _ string) (p2p.Stream, error) { // simulates a relay that has restarted and reports again
 		near, far := net.Pipe()
-		go b.handleRelayFloodReport(ctx, name, pipeStream{far}) // ends with the stream
+		go b.handleRelayFloodReport(ctx, name, pipeStream{far}) // ends when the stream does
 		return pipeStream{near}, nil
 	}
 	if err := ingress.SendFloodReport(t.Context(), openStream, b.id, ingress.FloodReport{Refused: 500}); err != nil {

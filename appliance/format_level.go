@@ -11,15 +11,16 @@ import (
 	"redhen/images/layout"
 )
 
-// ErrReleaseTooOld says that the circle keeps formats that this redhen does not read. The box
-// does not run; what it holds is not touched.
+// ErrReleaseTooOld means that the circle uses formats that this release cannot read. The box does
+// not run, and its data is left untouched.
 var ErrReleaseTooOld = errors.New("this redhen is older than what its circle keeps")
 
-// checkFormatLevel refuses to run below the level that the circle has agreed to.
+// checkFormatLevel returns ErrReleaseTooOld if the circle has agreed on a higher format level than
+// this release supports.
 func (a *Appliance) checkFormatLevel() error {
 	agreed, _, err := a.circle.FormatLevels()
 	switch {
-	case err != nil: // a damaged directory comes back from the others
+	case err != nil: // a corrupt circle state is restored from the peers
 		a.log.Warn("formats of the circle are not known", "err", err)
 	case agreed > layout.FormatLevel:
 		return fmt.Errorf("level %d, the circle has %d: %w", layout.FormatLevel, agreed, ErrReleaseTooOld)
@@ -27,11 +28,13 @@ func (a *Appliance) checkFormatLevel() error {
 	return nil
 }
 
-// levelReportRetryDelay is the pause between two tries to tell the circle something of this box.
+// levelReportRetryDelay is the delay between attempts to report this box's format level to the
+// circle.
 const levelReportRetryDelay = 10 * time.Second
 
-// watchFormatLevel tells the circle which formats this redhen reads, once it is sure to stay:
-// a slot on trial may be given up. It ends the box where the circle has gone beyond.
+// watchFormatLevel reports to the circle which format level this release reads. It waits until the
+// release is confirmed, because a release on trial may be rolled back. It returns ErrReleaseTooOld,
+// which stops the box, if the circle moves to a higher level.
 func (a *Appliance) watchFormatLevel(ctx context.Context) error {
 	for {
 		changed, retry := a.node.CircleChanged(), (<-chan time.Time)(nil)
@@ -53,7 +56,8 @@ func (a *Appliance) watchFormatLevel(ctx context.Context) error {
 	}
 }
 
-// reportFormatLevel reports whether there is nothing left to tell for now.
+// reportFormatLevel reports this release's format level to the circle if necessary. It returns true
+// if nothing is left to report for now.
 func (a *Appliance) reportFormatLevel(ctx context.Context) (bool, error) {
 	_, reported, err := a.circle.FormatLevels()
 	if err != nil || reported == layout.FormatLevel || !a.circle.IsClaimed() {
@@ -69,8 +73,9 @@ func (a *Appliance) reportFormatLevel(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-// onTrialSystem reports whether this redhen may yet be given up for the one before. Where the slots cannot be
-// read, it is as they said last: a box that has none to go back to must still be able to join.
+// isReleaseOnTrial reports whether the running release may still be rolled back to the previous
+// one. If the boot slots cannot be read, it returns the last known answer, initially false. A box
+// that has no release to roll back to must still be able to join a circle.
 func (a *Appliance) isReleaseOnTrial() bool {
 	if a.updater == nil {
 		return false
@@ -81,17 +86,18 @@ func (a *Appliance) isReleaseOnTrial() bool {
 	return a.lastKnownOnTrial.Load()
 }
 
-// guaranteedFormatLevel is the level that this box reads whatever becomes of a release on trial.
+// guaranteedFormatLevel returns the format level that this box can read even if a release on trial
+// is rolled back.
 func (a *Appliance) guaranteedFormatLevel() uint64 {
 	if !a.isReleaseOnTrial() {
 		return layout.FormatLevel
 	}
-	_, reported, _ := a.circle.FormatLevels() // zero where it is not known
+	_, reported, _ := a.circle.FormatLevels() // zero if unknown
 	return min(max(reported, 1), layout.FormatLevel)
 }
 
-// waitForConfirmedLevel returns the level of this redhen once it is sure to stay. At a box that is in no
-// circle, that is as soon as its pages answer.
+// waitForConfirmedLevel waits until the running release is confirmed and returns its format level.
+// On a box that is in no circle, a release is confirmed as soon as its web UI responds.
 func (a *Appliance) waitForConfirmedLevel(ctx context.Context) (uint64, error) {
 	for a.isReleaseOnTrial() {
 		select {
@@ -103,7 +109,7 @@ func (a *Appliance) waitForConfirmedLevel(ctx context.Context) (uint64, error) {
 	return layout.FormatLevel, nil
 }
 
-// releaseHooks is this redhen, for joining and inviting.
+// releaseHooks describes the running release to the code that joins circles and invites boxes.
 func (a *Appliance) releaseHooks() circle.Program {
 	p := circle.Program{SupportedLevel: a.waitForConfirmedLevel}
 	if a.updater != nil {
@@ -112,7 +118,8 @@ func (a *Appliance) releaseHooks() circle.Program {
 	return p
 }
 
-// requiredReleaseHint says with an invite which redhen a new box is to have; nothing where any will do.
+// requiredReleaseHint returns the sentence in an invitation that says which release a new box
+// needs. It returns "" if any release will do.
 func (a *Appliance) requiredReleaseHint(tr *i18n.Translator) string {
 	switch {
 	case a.node.Level() == 1:

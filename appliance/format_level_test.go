@@ -12,7 +12,8 @@ import (
 	"redhen/images/update/slot"
 )
 
-// Rule: a box does not join or come home on the word of a release that may still be given up.
+// A box does not join or rejoin a circle with the format level of a release that may still be
+// rolled back.
 func TestFormatLevel_NotAdvertisedWhileOnTrial(t *testing.T) {
 	card := newBootPartition(t)
 	if err := slot.NewUEFILoader(card, layout.SlotA).ScheduleTrial("0.2", "root=b"); err != nil {
@@ -35,7 +36,8 @@ func TestFormatLevel_NotAdvertisedWhileOnTrial(t *testing.T) {
 	b.stop(t)
 }
 
-// Rule: a box that was started past its loader, or whose card has lost the loader's files, joins like any other.
+// A box can join like any other if it was started without its boot loader, or if its SD card has
+// lost the boot loader's files.
 func TestFormatLevel_AdvertisedWhenSlotsUnreadable(t *testing.T) {
 	a := &Appliance{updater: update.New(update.Config{System: unreadableSlotsSystem{}})}
 	cancelledCtx, cancel := context.WithCancel(t.Context())
@@ -49,13 +51,13 @@ type unreadableSlotsSystem struct{ update.System }
 
 func (unreadableSlotsSystem) OnTrial() (bool, error) { return false, errors.New("no such file") }
 
-// pipeStream is a stream without half-closing.
+// pipeStream is a stream that does not support half-closing.
 type pipeStream struct{ net.Conn }
 
 func (p pipeStream) CloseWrite() error { return nil }
 func (p pipeStream) Reset() error      { return p.Close() }
 
-// Rule: a gift that went back from its giver's release does not take it again and again.
+// A gift that has rolled back from its giver's release does not fetch that release again and again.
 func TestGift_DoesNotRefetchFailedRelease(t *testing.T) {
 	dir, card := t.TempDir(), newBootPartition(t)
 	giver := startBoxFromSlot(t, dir, card, layout.SlotA, 10)
@@ -68,7 +70,7 @@ func TestGift_DoesNotRefetchFailedRelease(t *testing.T) {
 	waitUntil(t, "the giver hands it on", func() bool { _, ok := giver.updater.CurrentOffer(); return ok })
 	fetchRelease := func(b *testBox) error {
 		here, there := net.Pipe()
-		go giver.releaseHooks().SendRelease(pipeStream{there}) // ends with the pipe
+		go giver.releaseHooks().SendRelease(pipeStream{there}) // ends when the pipe does
 		return b.releaseHooks().ReceiveRelease(t.Context(), pipeStream{here})
 	}
 	dir, card = t.TempDir(), newBootPartition(t)

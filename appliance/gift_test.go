@@ -14,7 +14,8 @@ import (
 	"redhen/provision/seed"
 )
 
-// startBoxWithCard runs a box until the test ends, from a card with settings.
+// startBoxWithCard starts a box from an SD card with the given settings. The box runs until the
+// test ends.
 func startBoxWithCard(t *testing.T, s seed.Seed) *testBox {
 	t.Helper()
 	cfg := testConfig(t.TempDir())
@@ -33,7 +34,8 @@ func startBoxWithCard(t *testing.T, s seed.Seed) *testBox {
 	return b
 }
 
-// acceptGift sends the form by which a friend takes a gift.
+// acceptGift submits the form with which a friend accepts a gift. It returns the status and the
+// redirect location.
 func (b *testBox) acceptGift(t *testing.T, code string) (status int, location string) {
 	t.Helper()
 	form := url.Values{"code": {code}, "person": {"Gil Smith"}, "login": {"gil"}, "password": {testPassword}}
@@ -52,7 +54,7 @@ func (b *testBox) acceptGift(t *testing.T, code string) (status int, location st
 	return resp.StatusCode, resp.Header.Get("Location")
 }
 
-// A gift over real links, from the card to the friend's first log-in.
+// The test follows a gift over real connections, from its SD card to the friend's first login.
 func TestGift_FromCardToFirstLogin(t *testing.T) {
 	giver := startBox(t, t.TempDir())
 	giver.createCircle(t)

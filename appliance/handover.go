@@ -10,11 +10,11 @@ import (
 	"redhen/provision/statedir"
 )
 
-// HandoverManager is how a box gets another keeper.
+// HandoverManager returns the component that transfers a box to a new keeper.
 func (a *Appliance) HandoverManager() *handover.Manager { return a.handover }
 
 func (a *Appliance) openHandover() {
-	if a.keyless { // it signs nothing, and nobody hears it
+	if a.keyless { // a keyless box cannot sign anything or reach its peers
 		return
 	}
 	a.handover = handover.New(handover.Config{
@@ -23,21 +23,23 @@ func (a *Appliance) openHandover() {
 	})
 }
 
-// recordUserActivity hears that a person has shown themselves at a door.
+// recordUserActivity tells the handover manager that a user has authenticated in person, which
+// shows that the user is alive.
 func (a *Appliance) recordUserActivity(id ident.AccountID) {
 	if a.handover != nil {
 		a.handover.RecordSignOfLife(id)
 	}
 }
 
-// showKeyRecoveryCode shows the code by which the keeper gets their word back, unless the screen has another.
-// About does not have it: that is told to whoever knows the keeper's password.
+// showKeyRecoveryCode puts the code on the screen with which the keeper regains a signing key,
+// unless the screen already shows another code. BoxInfo omits this code, because anyone who knows
+// the keeper's password can read BoxInfo.
 func (a *Appliance) showKeyRecoveryCode(tr *i18n.Translator, s *panel.ScreenContent) {
 	if a.handover == nil || s.ClaimCode.Value != "" {
 		return
 	}
 	if s.ClaimCode.Value = a.handover.PresenceCode(); s.ClaimCode.Value != "" {
-		state, _ := a.handover.State() // the code is shown without the name
+		state, _ := a.handover.State() // on error the code is shown without the keeper's name
 		k, _ := state.FindKeeper(a.ownRosterEntry().Keeper)
 		s.StatusText += " " + tr.Translate("torch.screen", "name", k.Name)
 	}

@@ -9,8 +9,8 @@ import (
 	"redhen/images/layout"
 )
 
-// reportPreviousHang has the diary say that the redhen before this one hung and was ended. It tries
-// until that stands there, or ctx ends.
+// reportPreviousHang records in the event log that the previous redhen process hung and was
+// terminated, if that happened. It retries until the event is recorded or ctx is done.
 func (a *Appliance) reportPreviousHang(ctx context.Context) error {
 	at, hung := layout.ReadHangMarker(a.cfg.MachineFS)
 	if !hung || !a.waitForCircleState(ctx) || a.node.WaitApplied(ctx) != nil {
@@ -20,7 +20,7 @@ func (a *Appliance) reportPreviousHang(ctx context.Context) error {
 	for {
 		info := a.BoxInfo()
 		if !info.Claimed {
-			return nil // a fresh box has no diary
+			return nil // an unclaimed box has no event log
 		}
 		key := fmt.Sprintf("%s %d", info.ID, at.Unix())
 		if a.statusMonitor.LogEvent(ctx, status.HangEvent(key, info.Name, info.House)) == nil {

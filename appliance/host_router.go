@@ -9,26 +9,26 @@ import (
 	"redhen/appliance/public/ingress"
 )
 
-// hostRouter looks at the name that a visitor asks for, before the pages do: whoever asks for
-// a public name in clear, or comes from the internet, is led to where it is encrypted.
+// hostRouter inspects the host name of a request before the web UI does. It redirects to HTTPS any
+// plaintext request that is for a public name or comes from the internet.
 type hostRouter struct {
-	publicNames     func() []string        // by which the circle is opened from everywhere, its own first
-	hasCert         func(name string) bool // there is a certificate for it
+	publicNames     func() []string        // the public names of the web UI, the circle's own name first
+	hasCert         func(name string) bool // reports whether this box has a certificate for name
 	classifySite    func(host string) siteHostStatus
 	next            http.Handler
-	notReadyHandler http.Handler // says that a name is being made ready
+	notReadyHandler http.Handler // explains that the name is still being set up
 }
 
-// siteHostStatus is what a name is that the pages do not have.
+// siteHostStatus classifies a host name that does not belong to the web UI.
 type siteHostStatus int
 
 const (
 	hostNotSite      siteHostStatus = iota
-	hostUnassigned                  // it lies below the circle's, and no site has it
-	hostUnverified                  // a site wants it as its own domain, which may be anybody's yet
-	hostAwaitingCert                // a site's, without a certificate
-	hostSiteReady                   // a site's
-	hostSiteDeclined                // a site's, whose visitors are better off at another house
+	hostUnassigned                  // a subdomain of the circle's name that no site uses
+	hostUnverified                  // a custom domain that a site claims, but may still belong to anyone
+	hostAwaitingCert                // a site's name that has no certificate yet
+	hostSiteReady                   // a site's name that this box can serve
+	hostSiteDeclined                // a site's name whose visitors should go to another house
 )
 
 func (a *Appliance) newHostRouter(next http.Handler) *hostRouter {
@@ -54,8 +54,8 @@ func (a *Appliance) classifySiteHost(host string) siteHostStatus {
 	return hostSiteReady
 }
 
-// ServeHTTP implements http.Handler. What it answers itself holds for this moment alone, and
-// no browser keeps it: a name may end, or go to another circle.
+// ServeHTTP implements http.Handler. The router's own responses are valid only for the moment and
+// must not be cached, because a name may be dropped or pass to another circle.
 func (d *hostRouter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	names := d.publicNames()
 	host := ingress.RequestHost(r)
@@ -79,12 +79,13 @@ func (d *hostRouter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// writePlainError responds with the translated message for key as plain text, and forbids caching.
 func writePlainError(w http.ResponseWriter, r *http.Request, status int, key string) {
 	w.Header().Set("Cache-Control", "no-store")
 	http.Error(w, i18n.ForRequest(r).Translate(key), status)
 }
 
-// servePlaintext serves who asks for the pages by http.
+// servePlaintext handles a request for the web UI over plain HTTP.
 func (d *hostRouter) servePlaintext(w http.ResponseWriter, r *http.Request, names []string, fromInternet bool) {
 	host := ingress.RequestHost(r)
 	if !slices.Contains(names, host) {
@@ -97,17 +98,18 @@ func (d *hostRouter) servePlaintext(w http.ResponseWriter, r *http.Request, name
 	switch {
 	case d.hasCert(host):
 		http.Redirect(w, r, "https://"+host+r.URL.RequestURI(), http.StatusTemporaryRedirect)
-	case fromInternet && !strings.HasPrefix(r.URL.Path, "/static/"): // nobody's password goes through the internet in clear
+	case fromInternet && !strings.HasPrefix(r.URL.Path, "/static/"): // no password may cross the internet unencrypted
 		d.notReadyHandler.ServeHTTP(w, r)
 	default:
 		d.next.ServeHTTP(w, r)
 	}
 }
 
-// serveEncrypted serves who came to the right house. A browser sends requests for another house
-// over a connection that it has, since one certificate is good for all (RFC 9113 §9.1.1);
-// told so, it opens one to that house. Whose house is gone asked for it from the start, and
-// is served. A site is as well at any house that shows it.
+// serveEncrypted handles an HTTPS request if it has reached the right house. One certificate covers
+// all houses, so a browser may send a request for another house over an existing connection (RFC
+// 9113 §9.1.1). Status 421 makes the browser open a connection to that house. If that house is
+// gone, the browser asked for it in the TLS handshake already, and the request is served here. A
+// site can be served by any house that shows it.
 func (d *hostRouter) serveEncrypted(w http.ResponseWriter, r *http.Request, host string, site siteHostStatus) {
 	if serverName := r.TLS.ServerName; serverName != "" && !strings.EqualFold(serverName, host) && site != hostSiteReady {
 		http.Error(w, "another house", http.StatusMisdirectedRequest)

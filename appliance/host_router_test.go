@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// Rule: each house answers for itself, a name leads to where it is encrypted only when it is,
-// and no browser keeps that answer.
+// Each house answers only for its own name. A request is redirected to HTTPS only if there is a
+// certificate for the name, and the redirect is temporary.
 func TestHostRouter_RoutesByHostAndScheme(t *testing.T) {
 	respondWith := func(body string) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, body) })
@@ -19,7 +19,7 @@ func TestHostRouter_RoutesByHostAndScheme(t *testing.T) {
 		name, host, serverName, remoteAddr string
 		hasCert                            bool
 		code                               int
-		want                               string // body or place
+		want                               string // the response body or the redirect location
 	}{
 		{"the house that the connection was opened for", "oak.hens.dedyn.io", "oak.hens.dedyn.io", internetAddr, true, 200, "pages"},
 		{"the same with a port and capitals", "Oak.hens.dedyn.io:443", "oak.hens.dedyn.io", internetAddr, true, 200, "pages"},

@@ -36,20 +36,21 @@ import (
 	"redhen/provision/p2p/localname"
 )
 
-// Timeouts of the doors. There is none for a whole body: an upload from a slow line
-// may take a day.
+// Timeouts and limits of the HTTP servers. There is no timeout for a whole request body, because an
+// upload over a slow connection may take a day.
 const (
 	readHeaderTimeout   = 15 * time.Second
 	httpIdleTimeout     = 2 * time.Minute
 	maxHeaderBytes      = 64 << 10
-	shutdownGracePeriod = 5 * time.Second // what is under way may end so long after the stop
+	shutdownGracePeriod = 5 * time.Second // how long requests in progress may run after a stop
 
-	// openClaimDuration is how long after its start a fresh box whose code nobody is known to have
-	// may be claimed from its own network without it.
+	// openClaimDuration is how long after startup an unclaimed box can be claimed from its own
+	// network without the claim code. It applies only if nobody is known to have the code.
 	openClaimDuration = 15 * time.Minute
 )
 
-// openFrontends opens the socket and makes the pages; nothing answers before serveFrontends.
+// openFrontends opens the local API socket and creates the HTTP frontends. No request is answered
+// before serveFrontends runs.
 func (a *Appliance) openFrontends() (err error) {
 	a.claimCode = newClaimCode()
 	a.hasDisplay = a.cfg.Panel.Screen != nil && panel.IsDisplayConnected(a.cfg.MachineFS)
@@ -99,7 +100,8 @@ func (a *Appliance) openFrontends() (err error) {
 	return nil
 }
 
-// maintenanceConfig is what people do for the circle and this box.
+// maintenanceConfig returns the maintenance operations for the circle and this box that the web UI
+// offers.
 func (a *Appliance) maintenanceConfig() web.MaintenanceConfig {
 	c := web.MaintenanceConfig{Drills: a.drills, Scrubber: a.node, PublicDHT: a, FactoryReset: a, RecordRestore: a.restoreDetector.MarkRestored}
 	if a.updater != nil {
@@ -114,8 +116,8 @@ func (a *Appliance) maintenanceConfig() web.MaintenanceConfig {
 	return c
 }
 
-// isValidClaimCode reports whether a code proves that the box is somebody's: of a gift that on the
-// paper alone, else the one that the box shows.
+// isValidClaimCode reports whether code proves ownership of the box. A gift accepts only the code
+// on its printed card. Any other box accepts the code that it displays.
 func (a *Appliance) isValidClaimCode(code string) bool {
 	if a.firstBoot.IsGift() {
 		return a.firstBoot.MatchesClaimCode(code)
@@ -123,14 +125,15 @@ func (a *Appliance) isValidClaimCode(code string) bool {
 	return subtle.ConstantTimeCompare([]byte(code), []byte(a.claimCode)) == 1
 }
 
-// codelessClaimWindow is how long after the start a fresh box may be claimed without its code.
+// codelessClaimWindow returns how long after startup an unclaimed box can be claimed without its
+// claim code.
 //
-// The code keeps a neighbour out who is faster than whoever the box is for, so it is asked for
-// where they are known to have it: on paper, or on a display. It must not be asked for where
-// it stands on a screen that nobody has: a person with a box, a router and a phone could then
-// never claim it. So a screen counts only with a display that is known to be connected (see
-// panel.IsDisplayConnected); where that cannot be known, these minutes stay, and begin again whenever the
-// box is plugged in.
+// The code stops a neighbour from claiming the box before its intended keeper does. The box
+// therefore requires the code whenever the keeper is known to have it, on paper or on a display.
+// The box must not require a code that appears only on a screen that nobody can see, because
+// someone with just a box, a router and a phone could then never claim it. A screen therefore
+// counts only if a display is known to be connected (see [panel.IsDisplayConnected]). Where that
+// cannot be determined, the window applies, and it reopens each time the box is plugged in.
 func (a *Appliance) codelessClaimWindow() time.Duration {
 	if a.firstBoot.IsGift() || a.hasDisplay {
 		return 0
@@ -138,14 +141,16 @@ func (a *Appliance) codelessClaimWindow() time.Duration {
 	return openClaimDuration
 }
 
-// newClaimCode draws what somebody from elsewhere must know to claim a fresh box.
+// newClaimCode generates the random code that someone outside the local network needs to claim a
+// new box.
 func newClaimCode() string {
 	var b [8]byte
 	rand.Read(b[:]) // never fails (crypto/rand, Go 1.24)
 	return fmt.Sprintf("%08d", binary.BigEndian.Uint64(b[:])%100_000_000)
 }
 
-// serveFrontends serves people and programs until ctx ends, then lets what is under way end.
+// serveFrontends serves the local API and the network frontends until ctx is done. It then lets the
+// requests in progress finish.
 func (a *Appliance) serveFrontends(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	serve := func(l net.Listener, h http.Handler) {
@@ -167,14 +172,16 @@ func (a *Appliance) serveFrontends(ctx context.Context) error {
 	return group.Wait()
 }
 
+// serveListener serves h on l until ctx is done, and then shuts the server down gracefully.
 func (a *Appliance) serveListener(ctx context.Context, l net.Listener, h http.Handler) error {
 	return a.serveWithHeaderLimit(ctx, l, h, maxHeaderBytes)
 }
 
-// serveWithHeaderLimit is serveListener for requests whose headers have up to so many bytes.
+// serveWithHeaderLimit is like serveListener, but limits the request headers to the given number of
+// bytes.
 func (a *Appliance) serveWithHeaderLimit(ctx context.Context, l net.Listener, h http.Handler, headerLimit int) error {
 	requestCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	defer cancel() // requests that outlive shutdownGracePeriod are broken off
+	defer cancel() // cancels requests that outlast shutdownGracePeriod
 	srv := &http.Server{
 		Handler:           drain.Handler(a.memoryBudget.Handler(h)),
 		ReadHeaderTimeout: readHeaderTimeout,
@@ -185,7 +192,7 @@ func (a *Appliance) serveWithHeaderLimit(ctx context.Context, l net.Listener, h 
 		ErrorLog:          slog.NewLogLogger(a.log.Handler(), slog.LevelDebug),
 	}
 	failed := make(chan error, 1)
-	go func() { failed <- srv.Serve(l) }() // ends with Shutdown or Close
+	go func() { failed <- srv.Serve(l) }() // returns after Shutdown or Close
 	select {
 	case err := <-failed:
 		return fmt.Errorf("serve %s: %w", l.Addr(), err)
@@ -195,7 +202,7 @@ func (a *Appliance) serveWithHeaderLimit(ctx context.Context, l net.Listener, h 
 	defer cancelShutdown()
 	if err := srv.Shutdown(shutdownCtx); err != nil {
 		cancel()
-		srv.Close() // its error is that of a listener closed already
+		srv.Close() // its only error is that the listener is already closed
 	}
 	if err := <-failed; !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("serve %s: %w", l.Addr(), err)
@@ -203,7 +210,8 @@ func (a *Appliance) serveWithHeaderLimit(ctx context.Context, l net.Listener, h 
 	return nil
 }
 
-// withRemoteAddr notes where a request comes from, for the slowing of guesses.
+// withRemoteAddr records in the context where a connection comes from, for throttling password
+// guesses.
 func withRemoteAddr(ctx context.Context, c net.Conn) context.Context {
 	if ingress.IsForwarded(c) {
 		ctx = account.WithForwarded(ctx)
@@ -214,7 +222,7 @@ func withRemoteAddr(ctx context.Context, c net.Conn) context.Context {
 	return ctx
 }
 
-// cancelRequestsOnDone has requests end with ctx, too.
+// cancelRequestsOnDone wraps h so that its requests are also cancelled when ctx is done.
 func cancelRequestsOnDone(ctx context.Context, h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		requestCtx, cancel := context.WithCancel(r.Context())
@@ -224,7 +232,8 @@ func cancelRequestsOnDone(ctx context.Context, h http.Handler) http.Handler {
 	})
 }
 
-// newNetworkHandler are what everybody in the house, and later in the world, may knock at.
+// newNetworkHandler returns the handler for requests from the network. Anyone on the local network
+// can reach it, and so can anyone on the internet once remote access is set up.
 func (a *Appliance) newNetworkHandler(ctx context.Context) http.Handler {
 	mux := http.NewServeMux()
 	davHandler := dav.NewHandler(dav.Config{
@@ -241,13 +250,13 @@ func (a *Appliance) newNetworkHandler(ctx context.Context) http.Handler {
 		mux.Handle("/passkey/", keys)
 	}
 	mux.HandleFunc("GET /healthz", a.handleHealthz)
-	mux.Handle("/live/", cancelRequestsOnDone(ctx, a.webServer)) // they would hold up the end
+	mux.Handle("/live/", cancelRequestsOnDone(ctx, a.webServer)) // these long-lived requests would delay shutdown
 	mux.Handle("/", a.webServer)
 	return a.gateNetworkHandler(a.delayUntilLogApplied(ctx, a.newHostRouter(a.withSiteIsolation(a.nextcloudHandler.Middleware(routeDAVDiscovery(davHandler, mux))))))
 }
 
-// routeDAVDiscovery leads programs that look for a folder to the door that has them, wherever
-// they begin: Windows asks at the top of the server before it connects one below.
+// routeDAVDiscovery sends OPTIONS and PROPFIND requests to the WebDAV handler, whatever their path.
+// Windows queries the root of the server before it mounts a folder below the root.
 func routeDAVDiscovery(davHandler, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodOptions || r.Method == "PROPFIND" {
@@ -258,24 +267,27 @@ func routeDAVDiscovery(davHandler, next http.Handler) http.Handler {
 	})
 }
 
-// handleHealthz answers once everything that the doors ask for was ready to take a turn; a box
-// of which a part hangs is silent, and whoever watches it starts it again.
+// handleHealthz responds once the node, on which the frontends depend, has answered a status query.
+// If a component hangs, the handler does not respond, and the supervisor that polls it restarts the
+// box.
 func (a *Appliance) handleHealthz(w http.ResponseWriter, r *http.Request) {
 	if _, err := a.node.Status(r.Context()); err != nil {
-		return // nobody waits any more
+		return // the client has stopped waiting
 	}
 	io.WriteString(w, "ok\n")
 }
 
-// logReplayTimeout bounds how long the doors wait for a box that has just started.
+// logReplayTimeout is the longest time that requests wait for the node to apply its log after
+// startup.
 const logReplayTimeout = 10 * time.Second
 
-// delayUntilLogApplied has requests that come right after a start wait until the box knows again whom
-// it knew: to be told that a password is wrong, because of a power cut, is no answer.
-// A box whose friends are away answers with what it knows.
+// delayUntilLogApplied holds back requests that arrive right after startup until the node has
+// applied its log and knows all its accounts again. Otherwise a user could be told that a correct
+// password is wrong after a power cut. If the peers are offline, the wait times out and the box
+// answers from the state that it has.
 func (a *Appliance) delayUntilLogApplied(ctx context.Context, h http.Handler) http.Handler {
 	replayCtx, cancel := context.WithTimeout(ctx, logReplayTimeout)
-	go func() { // ends with the patience, at the latest
+	go func() { // ends at the timeout at the latest
 		defer cancel()
 		if err := a.node.WaitApplied(replayCtx); err != nil && ctx.Err() == nil {
 			a.log.Warn("the box serves before it knows all that its log has", "err", err)
@@ -290,7 +302,8 @@ func (a *Appliance) delayUntilLogApplied(ctx context.Context, h http.Handler) ht
 	})
 }
 
-// localAPIHandler is for programs on this machine that may open the socket.
+// localAPIHandler returns the API for clients on this machine that have permission to open the
+// socket.
 func (a *Appliance) localAPIHandler() http.Handler { return api.NewHandler(a.apiConfig()) }
 
 func (a *Appliance) apiConfig() api.Config {
@@ -309,7 +322,7 @@ func (a *Appliance) apiConfig() api.Config {
 	return cfg
 }
 
-// BoxInfo is what this box says of itself.
+// BoxInfo returns the identity, addresses and setup state of this box.
 func (a *Appliance) BoxInfo() api.BoxInfo {
 	b := api.BoxInfo{ID: a.id, WebAddress: a.Addr(), MaxLevel: layout.FormatLevel, DegradedReason: a.DegradedReason()}
 	if a.host != nil {
@@ -320,9 +333,9 @@ func (a *Appliance) BoxInfo() api.BoxInfo {
 	}
 	b.ClaimCode, b.HasPrintedClaimCode, b.FirstBoot = a.claimCode, a.firstBoot.HasClaimCode(), api.NewFirstBootStatus(i18n.English(), a.firstBoot.State())
 	if a.firstBoot.IsGift() {
-		b.ClaimCode = "" // it opens nothing
+		b.ClaimCode = "" // a gift does not accept this code
 	}
-	b.CircleLevel, _, _ = a.circle.FormatLevels() // zero where it is not known
+	b.CircleLevel, _, _ = a.circle.FormatLevels() // zero if unknown
 	r := a.circle.Roster()
 	if r == nil {
 		return b

@@ -18,8 +18,8 @@ import (
 	"redhen/raftnode/replica/recovery"
 )
 
-// openIdentity finds out which box this is, and whether it was in a circle. It is a new one only
-// when nothing on its disk says otherwise.
+// openIdentity determines which box this is and whether it has been in a circle. The box counts as
+// new only if nothing on its disk indicates otherwise.
 func (a *Appliance) openIdentity() (err error) {
 	if a.dataFoundAtStart, err = recovery.InspectStateDir(a.cfg.Dir, a.raftLog, a.chunks); err != nil {
 		return err
@@ -41,6 +41,7 @@ func (a *Appliance) openIdentity() (err error) {
 	return err
 }
 
+// initNewBoxKey loads or generates the key of a box that has no circle data, and saves the key.
 func (a *Appliance) initNewBoxKey() (err error) {
 	if a.key, err = a.keyFiles.LoadOrGenerate(); err != nil {
 		return err
@@ -49,6 +50,8 @@ func (a *Appliance) initNewBoxKey() (err error) {
 	return a.keyFiles.Store(a.key)
 }
 
+// loadExistingKey selects the key that matches the circle data on the disk, and repairs the key
+// files. If the key is lost, the box enters keyless mode.
 func (a *Appliance) loadExistingKey() (err error) {
 	a.key, err = a.keyFiles.Recover(recovery.ReplicaOwners(a.cfg.Dir), a.knownBoxes(), addrbook.ReadBoxIDs(a.cfg.Dir))
 	if errors.Is(err, keyfile.ErrKeyLost) {
@@ -62,13 +65,14 @@ func (a *Appliance) loadExistingKey() (err error) {
 		a.log.Warn("box key was damaged, and is found again")
 	}
 	if err := a.keyFiles.Store(a.key); err != nil {
-		a.log.Warn("box key is not kept twice", "err", err) // the next start finds it as this one did
+		a.log.Warn("box key is not kept twice", "err", err) // the next start will find the key in the same way
 	}
 	return nil
 }
 
-// enterKeylessMode has the box show what it holds under its old name. The key that it draws for that signs
-// the sessions of this run; it is never stored, and no other box sees it.
+// enterKeylessMode lets a box that has lost its key serve the files that it holds, under its old
+// ID. The box generates a temporary key to sign the sessions of this run. That key is never stored,
+// and no other box sees it.
 func (a *Appliance) enterKeylessMode(lostErr error) (err error) {
 	for owner := range recovery.ReplicaOwners(a.cfg.Dir) {
 		a.log.Error("box only shows its files", "err", lostErr)
@@ -79,9 +83,10 @@ func (a *Appliance) enterKeylessMode(lostErr error) (err error) {
 	return lostErr
 }
 
-// lastKnownMembers are the members of last time, in case the directory here is damaged.
+// lastKnownMembers returns the members of the circle as they were last saved, for use when this
+// box's circle state is corrupt.
 func (a *Appliance) lastKnownMembers() []p2p.Member {
-	if members, _ := circle.LoadSavedMembers(a.cfg.Dir); len(members) > 0 { // a damaged list is none
+	if members, _ := circle.LoadSavedMembers(a.cfg.Dir); len(members) > 0 { // a corrupt list counts as empty
 		return members
 	}
 	return a.identity.Load().members()
@@ -94,7 +99,8 @@ func (a *Appliance) knownBoxes() (boxes []ident.BoxID) {
 	return boxes
 }
 
-// reportKeyRepair has the diary say so, if it was. It tries until that stands there, or ctx ends.
+// reportKeyRepair records in the event log that the box key was repaired at startup, if it was. It
+// retries until the event is recorded or ctx is done.
 func (a *Appliance) reportKeyRepair(ctx context.Context) error {
 	key := fmt.Sprintf("%s %d", a.id, time.Now().UnixMilli())
 	for a.keyRepaired {

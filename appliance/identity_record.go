@@ -16,13 +16,14 @@ import (
 	"redhen/provision/wire"
 )
 
-// identityRecord is a box's name plate: what it must know of itself on the day when its circle's records cannot be
-// read. The box signs it, so a damaged one is none, and one of an earlier life is known as that.
+// identityRecord is what a box must know about itself when its circle state cannot be read. The box
+// signs the record. A corrupt record is therefore ignored, and a record from before a reset is
+// recognized as such.
 type identityRecord struct {
 	Box        ident.BoxID   `cbor:"1,keyasint"`
-	Name       string        `cbor:"2,keyasint,omitempty"` // as on its screen
-	MDNSLabels []string      `cbor:"3,keyasint,omitempty"` // on the local network
-	Lang       string        `cbor:"4,keyasint,omitempty"` // of its screen
+	Name       string        `cbor:"2,keyasint,omitempty"` // as shown on the screen
+	MDNSLabels []string      `cbor:"3,keyasint,omitempty"` // mDNS labels on the local network
+	Lang       string        `cbor:"4,keyasint,omitempty"` // language of the screen
 	Members    []ident.BoxID `cbor:"5,keyasint,omitempty"`
 }
 
@@ -32,7 +33,8 @@ const (
 	identityRefreshInterval  = time.Hour
 )
 
-// readIdentityRecord returns the plate of a state directory, zero where there is no good one.
+// readIdentityRecord returns the identity record in a state directory, or the zero value if there
+// is no valid record.
 func readIdentityRecord(dir string) (p identityRecord) {
 	b, err := atomicfile.Read(filepath.Join(dir, statedir.NameplateFile), maxIdentityRecordSize)
 	sigStart := len(b) - ed25519.SignatureSize
@@ -49,20 +51,20 @@ func (p identityRecord) members() (list []p2p.Member) {
 	return list
 }
 
-// maintainIdentityRecord keeps the plate up to date until ctx ends.
+// maintainIdentityRecord keeps the stored identity record up to date until ctx is done.
 func (a *Appliance) maintainIdentityRecord(ctx context.Context) error {
 	for {
 		changed := a.node.CircleChanged()
 		if r := a.circle.Roster(); r != nil {
 			if err := a.writeIdentityRecord(a.buildIdentityRecord(ctx, r)); err != nil {
-				a.log.Warn("name plate", "err", err) // a full disk: it serves only a worse day
+				a.log.Warn("name plate", "err", err) // the disk may be full; the record is needed only after a failure
 			}
 		}
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-changed:
-		case <-time.After(identityRefreshInterval): // a language is no news
+		case <-time.After(identityRefreshInterval): // a change of language does not trigger the change signal
 		}
 	}
 }
@@ -80,6 +82,7 @@ func (a *Appliance) buildIdentityRecord(ctx context.Context, r *roster.State) id
 	return p
 }
 
+// writeIdentityRecord signs and stores p, unless it equals the current record.
 func (a *Appliance) writeIdentityRecord(p identityRecord) error {
 	b := wire.MustMarshal(p)
 	if bytes.Equal(b, wire.MustMarshal(a.identity.Load())) {

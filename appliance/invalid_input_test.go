@@ -23,8 +23,8 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// findInSource returns what the group of a pattern matches in the code below a folder, so that a new
-// route or field is tried without anybody's thinking of it.
+// findInSource returns the distinct matches of the pattern's first group in the non-test Go files
+// below dir. The test therefore covers a new route or field without anyone having to add it.
 func findInSource(t *testing.T, dir, pattern string) (found []string) {
 	t.Helper()
 	re := regexp.MustCompile(pattern)
@@ -47,7 +47,8 @@ func findInSource(t *testing.T, dir, pattern string) (found []string) {
 
 const routePattern = `"((?:GET|POST|PUT|DELETE) /[^" ]*)"`
 
-// invalidValues are numbers and IDs that name nothing, well formed or not.
+// invalidValues returns numbers and IDs that refer to nothing. Some are well formed and some are
+// not.
 func invalidValues(b *testBox) []string {
 	return []string{
 		"", "0", "-1", "9223372036854775807", "\x00\xff", strings.Repeat("9", 300),
@@ -57,7 +58,7 @@ func invalidValues(b *testBox) []string {
 	}
 }
 
-// routeProber sends requests of the keeper, and minds the answer 500.
+// routeProber sends requests as the keeper, and fails the test on any response with status 500.
 type routeProber struct {
 	t            *testing.T
 	handler      http.Handler
@@ -67,7 +68,7 @@ type routeProber struct {
 
 var routeWildcard = regexp.MustCompile(`\{[a-z.]+\}`)
 
-// send puts a value wherever the route leaves something open.
+// send sends a request to a route, with value substituted for every wildcard.
 func (w routeProber) send(route, value, body string, header ...string) *httptest.ResponseRecorder {
 	ctx, done := context.WithTimeout(w.t.Context(), 2*time.Second)
 	defer done()
@@ -107,7 +108,7 @@ func TestRoutes_InvalidInputNeverCauses500(t *testing.T) {
 	routeProber{t: t, handler: b.localAPIHandler(), baseURL: public.baseURL}.probeAPI(invalidValues(b))
 }
 
-// newPasskeyHandler is that of a box whose public name is localhost.
+// newPasskeyHandler returns the passkey handler of a box whose public name is localhost.
 func newPasskeyHandler(t *testing.T, b *testBox) http.Handler {
 	cfg := b.passkeyConfig()
 	cfg.RelyingParty = func() (account.RelyingParty, bool) {
@@ -118,7 +119,7 @@ func newPasskeyHandler(t *testing.T, b *testBox) http.Handler {
 	return handler
 }
 
-// probePasskeys gives absurd answers to real questions.
+// probePasskeys sends invalid responses to real passkey challenges.
 func (w routeProber) probePasskeys(values []string) {
 	routes := findInSource(w.t, "frontend/web/passkey", routePattern)
 	for _, beginRoute := range []string{"POST /passkey/ask", "POST /passkey/register"} {
@@ -155,7 +156,7 @@ func (w routeProber) probeWebUI(values []string) {
 			form.Set(f, v)
 		}
 		form.Set("password", testPassword)
-		if i%4 != 2 { // each other name costs hashes
+		if i%4 != 2 { // every other login name costs password hashes
 			form.Set("login", "anna")
 		}
 		for _, route := range routes {
@@ -186,7 +187,8 @@ func (w routeProber) probeWebDAV(values []string) {
 	}
 }
 
-// probeAPI tries each field that a route takes, alone and with all its others.
+// probeAPI sends invalid values in each field that a route accepts, both alone and together with
+// the route's other fields.
 func (w routeProber) probeAPI(values []string) {
 	fields := findInSource(w.t, "frontend/api", `json:"([a-zA-Z_]+)`)
 	for _, route := range findInSource(w.t, "frontend/api", routePattern) {

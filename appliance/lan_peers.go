@@ -10,8 +10,8 @@ import (
 	"redhen/provision/p2p/lan"
 )
 
-// lanPeers are the members that this box reaches on a network that it is on itself: there, people
-// find them by their names.
+// lanPeers returns the members that this box reaches directly on one of its own local networks.
+// Users on that network can find those boxes by name.
 func lanPeers(links []p2p.Link, interfaces lan.Interfaces) (boxes []ident.BoxID) {
 	for _, l := range links {
 		if l.State == p2p.LinkDirect && interfaces.IsOnLink(multiaddrIP(l.Addr)) {
@@ -21,20 +21,21 @@ func lanPeers(links []p2p.Link, interfaces lan.Interfaces) (boxes []ident.BoxID)
 	return boxes
 }
 
-// lanPeersOnOtherMachines are the members that this box reaches on its own network, but not on the
-// same machine: those were put there to be tried.
+// lanPeersOnOtherMachines is like lanPeers, but omits boxes on the same machine, which are run
+// there only for trying the product out.
 func lanPeersOnOtherMachines(links []p2p.Link, interfaces lan.Interfaces) []ident.BoxID {
 	return lanPeers(slices.DeleteFunc(slices.Clone(links), func(l p2p.Link) bool { return multiaddrIP(l.Addr).IsLoopback() }), interfaces)
 }
 
-// multiaddrIP is the address that a multiaddr begins with; none when that is a name.
+// multiaddrIP returns the IP address at the start of a multiaddr. It returns the zero address if
+// the multiaddr starts with a DNS name.
 func multiaddrIP(multiaddr string) (ip netip.Addr) {
 	parts := strings.Split(multiaddr, "/")
-	if len(parts) > 4 && parts[1] == "ip6zone" { // the card of an address that holds on one link alone
+	if len(parts) > 4 && parts[1] == "ip6zone" { // skip the interface name of a link-local address
 		parts = parts[2:]
 	}
 	if len(parts) > 2 && (parts[1] == "ip4" || parts[1] == "ip6") {
-		ip, _ = netip.ParseAddr(parts[2]) // none: the zero one
+		ip, _ = netip.ParseAddr(parts[2]) // yields the zero address on error
 	}
 	return ip.Unmap()
 }

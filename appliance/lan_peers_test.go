@@ -11,8 +11,8 @@ import (
 	"redhen/provision/p2p/lan"
 )
 
-// TestLANPeers_OnlyDirectLocalConnections: only boxes on the network of the house count, and only while they are
-// reached there. Houses whose private networks are joined are still houses of their own.
+// Only boxes on the house's own network count, and only while they are reached on that network.
+// Houses whose private networks are connected to each other are still separate houses.
 func TestLANPeers_OnlyDirectLocalConnections(t *testing.T) {
 	interfaces := lan.Interfaces{
 		{Flags: net.FlagUp | net.FlagLoopback, Prefixes: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/8")}},

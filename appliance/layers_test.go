@@ -15,13 +15,13 @@ import (
 	"testing"
 )
 
-// layers lists the top-level folders from the lowest to the highest. A package
-// imports from its own layer and from lower ones only.
+// layers lists the top-level folders from the lowest to the highest. A package may import only from
+// its own layer and from lower ones.
 func layers() []string {
 	return []string{"board", "provision", "images", "raftnode", "appliance", "cmd"}
 }
 
-// independentLayers lists the pairs of layers that do not import each other in either direction.
+// independentLayers lists the pairs of layers that must not import each other in either direction.
 func independentLayers() map[string][]string {
 	return map[string][]string{
 		"images":    {"raftnode"},
@@ -30,8 +30,8 @@ func independentLayers() map[string][]string {
 	}
 }
 
-// allowedImporters names, for a dependency, the packages that may import it. A name that
-// ends in a slash stands for all packages below it.
+// allowedImporters maps an external dependency to the packages that may import it. A name that ends
+// in a slash stands for all packages below it.
 func allowedImporters() map[string][]string {
 	return map[string][]string{
 		"github.com/libp2p/go-libp2p": {"provision/p2p", "provision/p2p/", "provision/p2p/p2ptest", "provision/pair", "provision/p2p/rendezvous", "raftnode/network/transport"},
@@ -72,8 +72,8 @@ func TestImports_FollowLayerOrder(t *testing.T) {
 	})
 }
 
-// importOrder lists, for a folder, its children from the lowest to the highest. Outside tests, a
-// package imports no higher child. "." is the package of the folder itself.
+// importOrder lists the children of a folder from the lowest to the highest. Outside tests, a
+// package must not import a higher child. "." is the package of the folder itself.
 func importOrder() map[string]string {
 	return map[string]string{
 		"appliance": "i18n media files account public health feature circle system frontend . appliancetest",
@@ -81,7 +81,8 @@ func importOrder() map[string]string {
 	}
 }
 
-// rankWithinLayer returns the place of a package in the import order of its top-level folder, or -1.
+// rankWithinLayer returns the top-level folder of a package, and the package's position in that
+// folder's import order. The position is -1 if the package is not listed.
 func rankWithinLayer(pkg string) (top string, rank int) {
 	parts := append(strings.Split(pkg, "/"), ".")
 	return parts[0], slices.Index(strings.Fields(importOrder()[parts[0]]), parts[1])
@@ -126,7 +127,8 @@ func TestLayout_HasSmallFoldersAndUniqueNames(t *testing.T) {
 	}
 }
 
-// Work belongs to the parts of a Node, which do not know it.
+// The logic of raftnode belongs in the components of a Node, and those must not refer to the Node
+// itself.
 func TestRaftnode_ComponentsDoNotReferenceNode(t *testing.T) {
 	uses := 0
 	forEachGoFile(t, func(pkg, path string, f *ast.File) {
@@ -208,7 +210,8 @@ func layerRank(pkg string) int {
 	return slices.Index(layers(), top)
 }
 
-// forEachGoFile calls fn for each Go file of the module; test files of package x_test count as x.
+// forEachGoFile calls fn for each Go file of the module. Test files of package x_test count as
+// package x.
 func forEachGoFile(t *testing.T, fn func(pkg, path string, f *ast.File)) {
 	t.Helper()
 	files, err := parseModule()

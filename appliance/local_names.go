@@ -11,8 +11,9 @@ import (
 	"redhen/provision/p2p/localname"
 )
 
-// allowedHostNames are the names by which this box's pages may be asked for, beside addresses: the
-// box's own on the local network first, then the machine's, and last what the box was called.
+// allowedHostNames returns the host names, besides IP addresses, under which the web UI may be
+// requested. The box's primary name on the local network comes first, then the machine's names and
+// the public names, and last the box's other and former local names.
 func (a *Appliance) allowedHostNames() (names []string) {
 	labels := a.localHostNames()
 	if len(labels) > 0 {
@@ -25,7 +26,7 @@ func (a *Appliance) allowedHostNames() (names []string) {
 	return append(names, labels[min(1, len(labels)):]...)
 }
 
-// localHostNames are the names of this box on the local network, its own first, and then the others by which it answers.
+// localHostNames returns the .local names of this box, the primary name first.
 func (a *Appliance) localHostNames() (names []string) {
 	if !a.cfg.EnableLAN {
 		return nil
@@ -36,14 +37,14 @@ func (a *Appliance) localHostNames() (names []string) {
 	return names
 }
 
-// runMDNSResponder answers on the local network for redhen.local and for the box's own
-// name, until ctx ends. Without a local network there is nothing to do.
+// runMDNSResponder answers mDNS queries for redhen.local and for the box's own names until ctx is
+// done. It returns at once if local networking or HTTP is disabled.
 func (a *Appliance) runMDNSResponder(ctx context.Context) error {
 	if !a.cfg.EnableLAN || a.httpListener == nil {
 		return nil
 	}
 	names := localname.NewResponder(a.log, localname.DefaultLabel)
-	go func() { // ends with ctx
+	go func() { // ends when ctx is done
 		for {
 			changed := a.circleChanged()
 			names.SetNames(a.advertisedLabels()...)
@@ -57,7 +58,7 @@ func (a *Appliance) runMDNSResponder(ctx context.Context) error {
 	return names.Run(ctx)
 }
 
-// advertisedLabels are the labels that lead to this box on the local network.
+// advertisedLabels returns the labels for which this box answers mDNS queries.
 func (a *Appliance) advertisedLabels() []string {
 	if !a.mayHaveKeeper() {
 		return []string{localname.DefaultLabel, localname.UnclaimedLabel}
@@ -70,29 +71,29 @@ func (a *Appliance) advertisedLabels() []string {
 }
 
 const (
-	discoveryTimeout  = 700 * time.Millisecond // for the answers of fresh boxes
-	discoveryCacheTTL = 10 * time.Second       // how long they count
+	discoveryTimeout  = 700 * time.Millisecond // how long to collect answers from unclaimed boxes
+	discoveryCacheTTL = 10 * time.Second       // how long the answers are cached
 )
 
-// unclaimedBoxFinder finds the boxes on the local network that belong to nobody yet, by asking
-// for their common name, not too often.
+// unclaimedBoxFinder finds the unclaimed boxes on the local network by querying the mDNS name that
+// they share. It caches the result to limit the rate of queries.
 type unclaimedBoxFinder struct {
 	queryMDNS func(ctx context.Context, label string) ([]netip.Addr, error)
 	now       func() time.Time
 
-	mu            sync.Mutex // guards what follows, and that one question is asked at a time
+	mu            sync.Mutex // guards the fields below, and allows only one query at a time
 	cachedAddrs   []netip.Addr
 	lastQueryTime time.Time
 }
 
-// list returns their addresses.
+// list returns the addresses of the unclaimed boxes.
 func (f *unclaimedBoxFinder) list(ctx context.Context) []netip.Addr {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if now := f.now(); f.lastQueryTime.IsZero() || now.Sub(f.lastQueryTime).Abs() >= discoveryCacheTTL {
 		ctx, cancel := context.WithTimeout(ctx, discoveryTimeout)
 		defer cancel()
-		f.cachedAddrs, _ = f.queryMDNS(ctx, localname.UnclaimedLabel) // a network that carries no question has none
+		f.cachedAddrs, _ = f.queryMDNS(ctx, localname.UnclaimedLabel) // if the query fails, no boxes are listed
 		f.lastQueryTime = now
 	}
 	return f.cachedAddrs

@@ -11,7 +11,7 @@ import (
 	"redhen/provision/p2p/localname"
 )
 
-// TestUnclaimedBoxFinder_CachesAnswers: many pages that look make few questions.
+// Many page loads that list the unclaimed boxes cause only a few mDNS queries.
 func TestUnclaimedBoxFinder_CachesAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		addrs := []netip.Addr{netip.MustParseAddr("192.168.1.41")}

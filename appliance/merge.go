@@ -22,11 +22,12 @@ func (a *Appliance) openMergeCoordinator() error {
 	return nil
 }
 
-// MergeCoordinator is the box's part when two circles become one.
+// MergeCoordinator returns the component that handles circle merges on this box.
 func (a *Appliance) MergeCoordinator() *circlemerge.Coordinator { return a.mergeCoordinator }
 
-// ownMDNSLabels lead to this box on the local network. Where its names were taken in the circle to which it came, those
-// of before still do, since browsers and apps have them saved; unless the box that has them stands on this network, too.
+// ownMDNSLabels returns the mDNS labels that resolve to this box. A circle merge renames a box
+// whose names are already taken in the other circle. The old labels keep working, because browsers
+// and apps have saved them, unless the box that owns them is on the same local network.
 func (a *Appliance) ownMDNSLabels() []string {
 	all := localname.LabelsFor(a.currentRoster())
 	labels := slices.Clone(all.BoxLabels(a.id))
@@ -34,7 +35,7 @@ func (a *Appliance) ownMDNSLabels() []string {
 		return labels
 	}
 	var formerLabels []string
-	_ = a.node.ViewCircleState(func(v circlestate.View) error { // without a circle it had none
+	_ = a.node.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no former names
 		for _, m := range v.CompletedMerges() {
 			if i := slices.IndexFunc(m.OldBoxNames, func(f circlestate.PlannedBox) bool { return f.Box == a.id }); i >= 0 {
 				formerLabels = append(formerLabels, localname.DNSLabel(m.OldBoxNames[i].House), localname.DNSLabel(m.OldBoxNames[i].Name))
@@ -51,7 +52,8 @@ func (a *Appliance) ownMDNSLabels() []string {
 	return labels
 }
 
-// spaceByNameForUser is spaceByName for somebody whose programs may know their own files by a login name of before.
+// spaceByNameForUser is like spaceByName, but also resolves the user's login name from before a
+// circle merge to the user's own space. The user's clients may still use that name.
 func spaceByNameForUser(who ident.AccountID, name string) spaceLookup {
 	return func(v circlestate.View) (circlestate.Space, bool) {
 		sp, ok := v.SpaceByName(name)

@@ -21,7 +21,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// sharedServices is what the pages and the apps have one of, so that its bounds hold for the box.
+// sharedServices holds the services that the web UI and the Nextcloud frontend share. There is one
+// instance of each, so that its resource limits apply to the whole box.
 type sharedServices struct {
 	uploads    *upload.Manager
 	thumbnails *thumbnail.Generator
@@ -33,7 +34,7 @@ func (a *Appliance) openSharedServices() {
 	a.shared = sharedServices{uploads: upload.NewManager(nil), thumbnails: thumbnail.New(thumbnail.Config{}), organizer: organizer.New()}
 	a.shared.organizer.TempDir = a.cfg.Dir
 	a.shared.organizer.OnConflict = func(ctx context.Context, who ident.AccountID, title string) {
-		if a.node.Partitioned() { // the copy itself tells them
+		if a.node.Partitioned() { // the conflict copy itself informs the user
 			return
 		}
 		event := circlestate.FileEvent{Kind: circlestate.EditConflict, Owner: who, Names: []string{strings.ReplaceAll(title, "/", "-")}}
@@ -44,7 +45,8 @@ func (a *Appliance) openSharedServices() {
 	a.shared.photos = a.newPhotoLibrary()
 }
 
-// newNextcloudHandler is for the apps that people have already.
+// newNextcloudHandler returns the frontend that speaks the Nextcloud protocols, for the apps that
+// users already have.
 func (a *Appliance) newNextcloudHandler() *nextcloud.Frontend {
 	return nextcloud.New(nextcloud.Config{
 		Authenticator: nextcloudAuthenticator{a}, AppPasswords: a.circle, Notices: a.userNotifications, Purge: a.purgeFromTrash,
@@ -52,14 +54,15 @@ func (a *Appliance) newNextcloudHandler() *nextcloud.Frontend {
 	})
 }
 
-// NextcloudHandler returns that door.
+// NextcloudHandler returns the frontend for Nextcloud apps.
 func (a *Appliance) NextcloudHandler() *nextcloud.Frontend { return a.nextcloudHandler }
 
-// nextcloudAuthenticator finds people by the passwords of their apps.
+// nextcloudAuthenticator authenticates the users of the Nextcloud frontend by password.
 type nextcloudAuthenticator struct{ a *Appliance }
 
-// Authenticate returns whose password it is. An app forgets a password that it hears is wrong: a box that
-// may not have heard of a device yet does not say so.
+// Authenticate returns the user to whom the name and password belong. An app discards a password
+// that the server rejects as wrong. A partitioned box may not have received a new app password yet,
+// so it reports the partition instead.
 func (u nextcloudAuthenticator) Authenticate(ctx context.Context, name, password string) (nextcloud.User, error) {
 	id, err := u.a.accounts.CheckPassword(ctx, name, password)
 	if errors.Is(err, account.ErrWrongCredentials) && account.IsAppPassword(password) && u.a.node.Partitioned() {
@@ -86,13 +89,14 @@ func (u nextcloudAuthenticator) Authenticate(ctx context.Context, name, password
 	}, err
 }
 
-// historyFingerprint names the eras of a person's files and albums, and the last restore. An era begins when
-// a space goes on without most of its voters, and so perhaps without their last writes.
+// historyFingerprint returns a string that identifies the eras of a user's files and albums, and
+// the last restore from a backup. An era begins when a space continues without most of its voters,
+// and so perhaps without their last writes.
 func (u nextcloudAuthenticator) historyFingerprint(ctx context.Context, who ident.AccountID) (text string) {
 	var resets, eras uint64
-	_ = u.a.node.ViewCircleState(func(v circlestate.View) error { // without records no list is given
+	_ = u.a.node.ViewCircleState(func(v circlestate.View) error { // without the circle state no directory listing is served
 		for _, s := range v.SpacesOf(who) {
-			if p, _ := v.Placement(s.ID); s.Site == nil { // apps see no sites
+			if p, _ := v.Placement(s.ID); s.Site == nil { // apps do not see sites
 				resets, eras = resets+p.LastResetEra, eras+uint64(p.EraFirstReplica)
 			}
 		}
@@ -110,7 +114,8 @@ func (u nextcloudAuthenticator) historyFingerprint(ctx context.Context, who iden
 	return text
 }
 
-// purgeFromTrash removes for good what a person has removed. What they put into albums stays there.
+// purgeFromTrash permanently deletes an entry of a user's trash. Files that the user added to
+// albums stay in those albums.
 func (a *Appliance) purgeFromTrash(ctx context.Context, who nextcloud.User, node catalog.NodeID) error {
 	plan, err := a.trash().Preview(ctx, who.ID, who.Login, node)
 	if err != nil {
@@ -119,12 +124,14 @@ func (a *Appliance) purgeFromTrash(ctx context.Context, who nextcloud.User, node
 	return a.trash().Purge(ctx, plan, nil)
 }
 
-// readTokenAdapter is a space of the node as package seen asks it.
+// readTokenAdapter adapts a space of the Raft node to [syncguard.ReadState], which handles read
+// tokens as strings.
 type readTokenAdapter struct{ space *raftnode.Space }
 
 var _ syncguard.ReadState = readTokenAdapter{}
 
-// Barrier does not wait for houses that are known to be away.
+// Barrier waits until reads on this box reflect all committed writes. On a partitioned box it fails
+// at once rather than wait for houses that are known to be offline.
 func (m readTokenAdapter) Barrier(ctx context.Context) error {
 	if m.space.Partitioned() {
 		return space.ErrBoxBehindClient
@@ -132,8 +139,10 @@ func (m readTokenAdapter) Barrier(ctx context.Context) error {
 	return translateNodeError(m.space.Barrier(ctx))
 }
 
-// ReadToken returns the mark as text. One that not even this box can vouch for is none: an old box that
-// answers for it does not tell what it shows. Then the barrier has to do.
+// ReadToken returns the current read token as a string, and whether the token covers uncommitted
+// writes. It returns an error for a token that even this box cannot verify. That happens when a box
+// with an old release serves the reads for this box, because such a box does not report its read
+// position. The caller must then rely on the barrier.
 func (m readTokenAdapter) ReadToken(ctx context.Context) (string, bool, error) {
 	token, err := m.space.ReadToken(ctx)
 	if err == nil && token.HasUncommittedWrites() && errors.Is(m.space.CheckReadToken(ctx, token), raftnode.ErrTokenLost) {
@@ -142,7 +151,8 @@ func (m readTokenAdapter) ReadToken(ctx context.Context) (string, bool, error) {
 	return token.String(), token.HasUncommittedWrites(), err
 }
 
-// CheckReadToken takes a text that is no mark for a lost one.
+// CheckReadToken returns nil if reads on this box include everything that the token covers. A
+// malformed token is treated as a lost one.
 func (m readTokenAdapter) CheckReadToken(ctx context.Context, text string) error {
 	token, err := raftnode.ParseReadToken(text)
 	if err != nil {

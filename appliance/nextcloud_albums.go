@@ -11,7 +11,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// nextcloudAlbums is the albums of a person, for the door of the apps.
+// nextcloudAlbums provides a user's albums to the Nextcloud frontend.
 type nextcloudAlbums struct {
 	a    *Appliance
 	user ident.AccountID
@@ -19,7 +19,8 @@ type nextcloudAlbums struct {
 
 var _ mounts.AlbumSource = nextcloudAlbums{}
 
-// Mounts returns them all. None is asked anything.
+// Mounts returns all albums of the user. It reads only the circle state and does not query the
+// albums' spaces.
 func (p nextcloudAlbums) Mounts() (list []mounts.Mount, _ error) {
 	albums := p.a.Albums()
 	all, err := albums.ListForUser(p.user)
@@ -43,7 +44,8 @@ func (p nextcloudAlbums) Mounts() (list []mounts.Mount, _ error) {
 	return list, err
 }
 
-// Barrier does not wait for houses that are known to be away.
+// Barrier waits until this box's circle state reflects all committed changes. On a partitioned box
+// it fails at once rather than wait for houses that are known to be offline.
 func (p nextcloudAlbums) Barrier(ctx context.Context) error {
 	if p.a.node.Partitioned() {
 		return space.ErrBoxBehindClient
@@ -51,7 +53,8 @@ func (p nextcloudAlbums) Barrier(ctx context.Context) error {
 	return p.a.node.Barrier(ctx)
 }
 
-// ReadToken returns the era of the circle, and the last change of a space that the person has a right in.
+// ReadToken returns a token that consists of the circle's era and the latest version of any space
+// to which the user has access.
 func (p nextcloudAlbums) ReadToken(context.Context) (token string, uncommitted bool, err error) {
 	err = p.a.node.ViewCircleState(func(v circlestate.View) error {
 		token = fmt.Sprint(v.Roster().Era(), ".", latestSpaceVersion(v.SpacesOf(p.user)))
@@ -60,7 +63,8 @@ func (p nextcloudAlbums) ReadToken(context.Context) (token string, uncommitted b
 	return token, false, err
 }
 
-// CheckReadToken returns nil where the records here have come as far, in the same era.
+// CheckReadToken returns nil if this box's circle state is in the token's era and has caught up
+// with the token.
 func (p nextcloudAlbums) CheckReadToken(_ context.Context, token string) error {
 	return p.a.node.ViewCircleState(func(v circlestate.View) error {
 		var era, last uint64

@@ -14,7 +14,8 @@ import (
 	"redhen/appliance/system/update"
 )
 
-// checkLevelAtStartup refuses a box that is too old for its circle, unless an update can mend that.
+// checkLevelAtStartup fails if the release is too old for the circle and the box cannot be updated.
+// If the box can be updated, it starts in a mode in which it only waits for an update.
 func (a *Appliance) checkLevelAtStartup() error {
 	err := a.checkFormatLevel()
 	if err != nil && a.updater != nil {
@@ -25,14 +26,15 @@ func (a *Appliance) checkLevelAtStartup() error {
 	return err
 }
 
-// needsUpdateToParticipate reports whether the circle goes on without this box until it is updated.
+// needsUpdateToParticipate reports whether the circle continues without this box until the box is
+// updated.
 func (a *Appliance) needsUpdateToParticipate() bool {
 	o := a.rejoiner.Removal()
 	return a.releaseTooOld || o != nil && o.TooOld
 }
 
-// runUpdateOnly runs no more of a box than a release needs to get there, from friends or from its
-// keeper. The node does not run: it would misread what it holds.
+// runUpdateOnly runs only the services that are needed to receive a release from a peer or from the
+// keeper. The node does not run, because it would misread the stored data.
 func (a *Appliance) runUpdateOnly(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return wrapServiceError("members", a.circle.FollowMembers(ctx)) })
@@ -53,7 +55,7 @@ func (a *Appliance) runUpdateOnly(ctx context.Context) error {
 	return group.Wait()
 }
 
-// updateOnlyHandler are the pages of a box that waits for an update.
+// updateOnlyHandler returns the web pages of a box that is waiting for an update.
 func (a *Appliance) updateOnlyHandler() http.Handler {
 	mux, checkKeeper := http.NewServeMux(), a.keeperAuthCheck(scopeWrite)
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") })
@@ -80,7 +82,7 @@ func (a *Appliance) handleUpdateUpload(w http.ResponseWriter, r *http.Request) {
 	installed, err := a.updater.Install(r.Context(), firstFormPart(r))
 	if err != nil {
 		a.log.Warn("update refused", "err", err)
-		io.Copy(io.Discard, r.Body) // a browser reads no answer before it has sent all
+		io.Copy(io.Discard, r.Body) // a browser does not read the response until it has sent the whole body
 		writeMinimalPage(w, tr, http.StatusUnprocessableEntity, tr.Translate("update.title"), update.DescribeError(tr, err), updateFormHTML(tr))
 		return
 	}
@@ -88,7 +90,8 @@ func (a *Appliance) handleUpdateUpload(w http.ResponseWriter, r *http.Request) {
 	writeMinimalPage(w, tr, http.StatusOK, tr.Translate("update.done", "release", installed.Release), tr.Translate("update.restarts"), link)
 }
 
-// firstFormPart is the file of a form, empty where there is none.
+// firstFormPart returns the first part of a multipart form, which is the uploaded file. It returns
+// an empty reader if there is none.
 func firstFormPart(r *http.Request) io.Reader {
 	if form, err := r.MultipartReader(); err == nil {
 		if part, err := form.NextPart(); err == nil {
@@ -103,7 +106,8 @@ func updateFormHTML(tr *i18n.Translator) string {
 		html.EscapeString(tr.Translate("field.update")), html.EscapeString(tr.Translate("update.button")))
 }
 
-// writeMinimalPage answers with a page that needs nothing of the circle; more is HTML.
+// writeMinimalPage writes an HTML page that does not depend on the circle state. The extraHTML
+// argument is not escaped.
 func writeMinimalPage(w http.ResponseWriter, tr *i18n.Translator, status int, head, text, extraHTML string) {
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'")

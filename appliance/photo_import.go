@@ -15,11 +15,12 @@ import (
 	"redhen/provision/statedir"
 )
 
-// importMountDir is where a box mounts a disk that photos are brought in from.
+// importMountDir is where a box mounts a removable disk to import photos from it.
 const importMountDir = "/run/redhen/guest"
 
-// openImporter makes the porter, and returns what the pages need of it. Only a box that runs from
-// its card looks at disks: those of any other machine are its administrator's.
+// openImporter opens the runner of import jobs and returns the configuration of the import pages.
+// Only a box that runs from its SD card offers disks to import from. On any other machine the disks
+// belong to the administrator.
 func (a *Appliance) openImporter() importui.Config {
 	var pages importui.Config
 	open := func(string) (jobs.Disk, error) { return nil, fs.ErrNotExist }
@@ -35,8 +36,9 @@ func (a *Appliance) openImporter() importui.Config {
 	return pages
 }
 
-// isExcludedFromImport reports whether a disk is in use, or has the data of a box: its chunks are other people's photos.
-// The look for settings that every new stick gets is no use.
+// isExcludedFromImport reports whether a disk must not be imported from, because it is in use or
+// holds the data of a box. The chunks on such a disk are other users' photos. The temporary mount
+// that searches every new USB stick for settings does not count as use.
 func (a *Appliance) isExcludedFromImport(d disk.Disk) bool {
 	mountPoint, used := flash.FindDiskUse(a.cfg.MachineFS, d)
 	return used && mountPoint != usbwatch.MountDir || slices.ContainsFunc(d.Parts, func(p disk.Partition) bool { return p.Label == layout.DataPartitionLabel })

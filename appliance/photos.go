@@ -12,10 +12,12 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// minFreeSpaceForThumbnails is the room that prints leave to people's files.
+// minFreeSpaceForThumbnails is the free space, in bytes, that thumbnails must leave for users'
+// files.
 const minFreeSpaceForThumbnails = 128 << 20
 
-// newPhotoLibrary returns the library of the box. One that only shows its files keeps and shares nothing.
+// newPhotoLibrary returns the photo library of the box. On a keyless box the library neither stores
+// thumbnails nor shares them with peers.
 func (a *Appliance) newPhotoLibrary() *photos.Library {
 	cfg := photos.Config{Generator: a.shared.thumbnails, Now: a.localTime, Logger: a.log}
 	if !a.keyless {
@@ -25,10 +27,10 @@ func (a *Appliance) newPhotoLibrary() *photos.Library {
 	return photos.New(cfg)
 }
 
-// Photos returns the photos of all spaces, as the pages have them.
+// Photos returns the photo library of all spaces, which the web UI uses.
 func (a *Appliance) Photos() *photos.Library { return a.shared.photos }
 
-// spaceLocator tells the library where the spaces are.
+// spaceLocator tells the photo library which boxes hold which spaces.
 type spaceLocator struct {
 	*raftnode.Node
 	box ident.BoxID
@@ -36,7 +38,8 @@ type spaceLocator struct {
 
 var _ photos.SpaceLocator = spaceLocator{}
 
-// LocalSpaces leaves out sites: their pictures are no photos of people.
+// LocalSpaces returns the spaces of which this box has a replica. It omits sites, because their
+// images are not users' photos.
 func (p spaceLocator) LocalSpaces() (held []ident.ShardID, _ error) {
 	err := p.ViewCircleState(func(v circlestate.View) error {
 		for _, sp := range v.Spaces() {
@@ -49,7 +52,8 @@ func (p spaceLocator) LocalSpaces() (held []ident.ShardID, _ error) {
 	return held, err
 }
 
-// Holders returns none while the circle is not known.
+// Holders returns the boxes that have a replica of a space, or nil while the circle state is
+// unavailable.
 func (p spaceLocator) Holders(id ident.ShardID) (boxes []ident.BoxID) {
 	_ = p.ViewCircleState(func(v circlestate.View) error {
 		boxes = replicaHolders(v, id)
@@ -68,7 +72,7 @@ func replicaHolders(v circlestate.View, id ident.ShardID) (boxes []ident.BoxID) 
 	return boxes
 }
 
-// ReadOnlyView returns one that only reads.
+// ReadOnlyView returns a read-only view of a space.
 func (p spaceLocator) ReadOnlyView(id ident.ShardID) *space.FS {
 	return space.New(space.Config{Store: nodeStore{Space: p.Space(id), node: p.Node}, ReadOnly: true})
 }

@@ -33,23 +33,23 @@ import (
 	"redhen/raftnode"
 )
 
-// publicAccess is what makes this box a house of the circle's public name.
+// publicAccess holds the components that make this box reachable under the circle's public name.
 type publicAccess struct {
 	vault         *vault.Vault
 	domain        *domain.Manager
 	certs         *certs.Manager
-	localListener *ingress.Listener // visitors that this box serves
-	proxy         *ingress.Proxy    // nil: no door of this box's own
-	httpsListener net.Listener      // of the door
+	localListener *ingress.Listener // accepts the visitor connections that this box serves
+	proxy         *ingress.Proxy    // routes visitors to a box; nil if this box has no public listener
+	httpsListener net.Listener      // the listener of proxy
 	siteHosts     *hostnames.Manager
-	shaper        *shaper.Shaper     // the share of the visitors of links and sites
-	floodLimiter  floodReportLimiter // at relays
+	shaper        *shaper.Shaper     // limits the bandwidth for visitors of share links and sites
+	floodLimiter  floodReportLimiter // limits flood reports from relays
 }
 
-// ErrPublicListener says that the door for visitors could not be opened.
+// ErrPublicListener means that the HTTPS listener for visitors could not be opened.
 var ErrPublicListener = errors.New("open the public door")
 
-// openPublicAccess opens the door to the internet and all that stands behind it.
+// openPublicAccess opens the public HTTPS listener and the components behind it.
 func (a *Appliance) openPublicAccess() (err error) {
 	p := &a.public
 	if p.vault, err = vault.New(vault.Config{Key: a.key, Node: a.node, Logger: a.log}); err != nil {
@@ -93,13 +93,15 @@ func (a *Appliance) openPublicAccess() (err error) {
 	return err
 }
 
-// isCircleLeader tells whether this box leads the circle's own records.
+// isCircleLeader reports whether this box leads the shard of the circle state, and whether that
+// shard has a leader at all.
 func (a *Appliance) isCircleLeader(ctx context.Context) (isLeader, hasLeader bool) {
 	leader := a.circleLeader(ctx)
 	return leader == a.id, leader != ""
 }
 
-// servesPublicName says whether this box answers for a public name now.
+// servesPublicName reports whether this box currently serves a public name. The acme flag marks a
+// connection for an ACME challenge.
 func (a *Appliance) servesPublicName(name string, acme bool) bool {
 	if _, known := a.public.domain.BoxesForHost(name); !known {
 		return a.servesSiteName(name, acme)
@@ -107,7 +109,7 @@ func (a *Appliance) servesPublicName(name string, acme bool) bool {
 	return acme || isServingVisitors(a.cfg.Dir) && a.public.certs.HasValidCert(name)
 }
 
-// relayedHostNames are those by which relays may bring visitors here.
+// relayedHostNames returns the host names for which relays may forward visitors to this box.
 func (a *Appliance) relayedHostNames() []string {
 	if !isServingVisitors(a.cfg.Dir) {
 		return nil
@@ -116,8 +118,8 @@ func (a *Appliance) relayedHostNames() []string {
 	return names[:min(len(names), relayauth.MaxHostnames)]
 }
 
-// routePublicName says who serves a name: the house it names, then this box, then the others, the
-// nearest first.
+// routePublicName returns the boxes that serve a host name, in order of preference: the boxes of
+// the house that the name refers to, then this box, then the others, nearest first.
 func (a *Appliance) routePublicName(name string) ingress.Route {
 	reachable := a.boxesByProximity()
 	first, known := a.public.domain.BoxesForHost(name)
@@ -129,7 +131,7 @@ func (a *Appliance) routePublicName(name string) ingress.Route {
 	return ingress.Route{IsKnownHost: true, Boxes: append(house, others...), NumPreferred: len(house)}
 }
 
-// boxesByProximity are this box, and then those in reach, the nearest first.
+// boxesByProximity returns this box followed by the reachable boxes, nearest first.
 func (a *Appliance) boxesByProximity() []ident.BoxID {
 	links := a.host.Links()
 	slices.SortStableFunc(links, func(x, y p2p.Link) int {
@@ -144,7 +146,7 @@ func (a *Appliance) boxesByProximity() []ident.BoxID {
 	return boxes
 }
 
-// runPublicAccess keeps the name and serves visitors until ctx ends.
+// runPublicAccess maintains the public name and serves visitors until ctx is done.
 func (a *Appliance) runPublicAccess(ctx context.Context) error {
 	p := &a.public
 	defer p.certs.Close()
@@ -161,8 +163,9 @@ func (a *Appliance) runPublicAccess(ctx context.Context) error {
 	return group.Wait()
 }
 
-// maintainPublicName wants the certificates of the name that is set, and makes good what a
-// stolen box knows.
+// maintainPublicName requests certificates for the configured public name, and rotates the secrets
+// that a stolen box knows. It also publishes whether this box has used up its traffic allowance. It
+// runs until ctx is done.
 func (a *Appliance) maintainPublicName(ctx context.Context) error {
 	for {
 		changed := a.node.CircleChanged()
@@ -191,7 +194,7 @@ func (a *Appliance) requestCertificates(ctx context.Context) error {
 	}
 	switch {
 	case errors.Is(err, vault.ErrLocked):
-		return nil // it comes from another box
+		return nil // the key to the vault will come from another box
 	case err != nil:
 		return err
 	case !ok:
@@ -207,13 +210,15 @@ func (a *Appliance) requestCertificates(ctx context.Context) error {
 	})
 }
 
-// lastRotationKey notes up to which theft the secrets were changed.
+// lastRotationKey names the vault entry that stores the roster revision of the last theft after
+// which the secrets were rotated.
 const lastRotationKey = "domain/rotated"
 
-// rotateSecretsAfterTheft changes the circle's secret and the certificates' keys once for a box that
-// was stolen or has parted: it is the leader's to do. The token only a person can change; status asks for it.
+// rotateSecretsAfterTheft rotates the circle's secret and the keys of its certificates once after a
+// box was stolen or has split from the circle. Only the leader does this. Only a user can change
+// the DNS provider's token, so the status report asks for that.
 func (a *Appliance) rotateSecretsAfterTheft(ctx context.Context) error {
-	theftRev := a.circle.Roster().LastLockoutRev() // no clock is asked
+	theftRev := a.circle.Roster().LastLockoutRev() // a roster revision, so no clock is involved
 	if theftRev == 0 {
 		return nil
 	}
@@ -230,7 +235,8 @@ func (a *Appliance) rotateSecretsAfterTheft(ctx context.Context) error {
 	return a.public.vault.Put(ctx, lastRotationKey, strconv.AppendUint(nil, theftRev, 10))
 }
 
-// secretsRotatedSince reports whether the secrets were changed after a revision of the roster.
+// secretsRotatedSince reports whether the secrets were rotated at or after the given roster
+// revision.
 func (a *Appliance) secretsRotatedSince(rev uint64) (bool, error) {
 	raw, err := a.public.vault.Get(lastRotationKey)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -240,29 +246,32 @@ func (a *Appliance) secretsRotatedSince(rev uint64) (bool, error) {
 	return err == nil && done >= rev, nil
 }
 
-// secretsExposed reports whether rotateSecretsAfterTheft is not known to have done its work.
+// secretsExposed reports whether a rotation by rotateSecretsAfterTheft is due and is not known to
+// have happened.
 func (a *Appliance) secretsExposed() bool {
 	theftRev := a.circle.Roster().LastLockoutRev()
 	if theftRev == 0 || a.public.vault == nil {
 		return false
 	}
-	done, _ := a.secretsRotatedSince(theftRev) // what cannot be read is not known
+	done, _ := a.secretsRotatedSince(theftRev) // on a read error the rotation counts as not done
 	return !done
 }
 
+// isServingVisitors reports the setting that SetServeVisitors stores.
 func isServingVisitors(dir string) bool {
 	return readToggle(filepath.Join(dir, statedir.ServeVisitorsSwitchFile))
 }
 
-// SetServeVisitors says whether this box serves visitors of the public name; off: it only passes
-// them on to other houses.
+// SetServeVisitors sets whether this box serves visitors of the public name. When the setting is
+// off, the box only forwards visitors to other houses.
 func (a *Appliance) SetServeVisitors(on bool) error {
 	return writeToggle(filepath.Join(a.cfg.Dir, statedir.ServeVisitorsSwitchFile), on)
 }
 
 var _ vault.Node = (*raftnode.Node)(nil)
 
-// webPortsToForward are the ports that the router should pass through for visitors, while the circle has a name.
+// webPortsToForward returns the TCP ports that the router should forward for visitors while the
+// circle has a public name.
 func (a *Appliance) webPortsToForward() (ports []int) {
 	if a.cfg.HTTPSAddr == "" {
 		return nil
@@ -276,7 +285,8 @@ func (a *Appliance) webPortsToForward() (ports []int) {
 	return ports
 }
 
-// publicNameStatus tells the status of the name, nil when there is none.
+// publicNameStatus describes the public name for the status monitor. It returns nil if there is no
+// public name.
 func (a *Appliance) publicNameStatus() *status.PublicName {
 	if a.public.domain == nil {
 		return nil
@@ -294,7 +304,7 @@ func (a *Appliance) publicNameStatus() *status.PublicName {
 	return n
 }
 
-// PublicName tells all that is known of the public name; no secrets.
+// PublicName returns the settings and the state of the public name, without any secrets.
 func (a *Appliance) PublicName() (n api.DomainStatus, err error) {
 	s, ok, err := a.public.domain.Settings()
 	if err != nil || !ok {
@@ -313,7 +323,7 @@ func (a *Appliance) PublicName() (n api.DomainStatus, err error) {
 	return n, nil
 }
 
-// SetPublicName sets the public name, and has the provider lead it here.
+// SetPublicName sets the circle's public name and has the DNS provider point it to the circle.
 func (a *Appliance) SetPublicName(ctx context.Context, s domain.Settings) error {
 	if !a.circle.IsClaimed() {
 		return circle.ErrNoCircle
@@ -321,12 +331,12 @@ func (a *Appliance) SetPublicName(ctx context.Context, s domain.Settings) error 
 	return a.public.domain.SetSettings(ctx, s)
 }
 
-// RemovePublicName ends the public name.
+// RemovePublicName removes the circle's public name.
 func (a *Appliance) RemovePublicName(ctx context.Context) error {
 	return a.public.domain.ClearSettings(ctx)
 }
 
-// passkeyConfig is what people log in with at the public name.
+// passkeyConfig returns the configuration for passkey logins at the public name.
 func (a *Appliance) passkeyConfig() passkey.Config {
 	return passkey.Config{
 		Circle: a.circle, Sessions: a.accounts, Passkeys: a.accounts.NewPasskeyAuthenticator(), Languages: a.languagePrefs, Logger: a.log,

@@ -10,7 +10,8 @@ func isPublicDHTEnabled(dir string) bool {
 	return readToggle(filepath.Join(dir, statedir.PublicDHTSwitchFile))
 }
 
-// SetPublicDHTEnabled switches the help of strangers on or off, for good.
+// SetPublicDHTEnabled enables or disables the use of the public DHT for finding peers, and stores
+// the setting.
 func (a *Appliance) SetPublicDHTEnabled(on bool) error {
 	if err := writeToggle(filepath.Join(a.cfg.Dir, statedir.PublicDHTSwitchFile), on); err != nil {
 		return err

@@ -8,7 +8,8 @@ import (
 	"redhen/provision/statedir"
 )
 
-// Rule: the help of strangers is on until it is switched off, and stays off.
+// The public DHT is enabled until a keeper disables it, and it stays disabled if the setting's file
+// is corrupt.
 func TestPublicDHT_EnabledUntilDisabled(t *testing.T) {
 	dir := t.TempDir()
 	if !isPublicDHTEnabled(dir) {

@@ -16,7 +16,7 @@ import (
 	"redhen/provision/pair"
 )
 
-// Rule: when strangers crowd the public door, the diary says so.
+// When the public listener is flooded with connections, the event log records that.
 func TestEventLog_RecordsPublicListenerFlood(t *testing.T) {
 	b := startBox(t, t.TempDir(), func(c *Config) { c.HTTPSAddr = "127.0.0.1:0" })
 	b.createCircle(t)
@@ -24,7 +24,8 @@ func TestEventLog_RecordsPublicListenerFlood(t *testing.T) {
 	b.waitForEvent(t, "Strangers crowded the door of Mill Lane: 200 or more were turned away.")
 }
 
-// joinWithApproval brings a fresh box into the circle of another one.
+// joinWithApproval joins an unclaimed box to the inviter's circle, and approves the join request on
+// the inviter.
 func (b *testBox) joinWithApproval(t *testing.T, inviter *testBox, place circle.BoxLocation, login string) {
 	t.Helper()
 	ticket, err := inviter.Circle().InviteBox(0)
@@ -45,8 +46,8 @@ func (b *testBox) joinWithApproval(t *testing.T, inviter *testBox, place circle.
 	}
 }
 
-// newExpiringCert makes a certificate for a name and its key, in PEM, of which the last
-// third has begun: it should be renewed.
+// newExpiringCert returns a self-signed certificate for name and its key, in PEM. The certificate
+// is in the last third of its lifetime, so it is due for renewal.
 func newExpiringCert(t *testing.T, name string) (certificate, key []byte, roots *x509.CertPool) {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -71,15 +72,16 @@ func newExpiringCert(t *testing.T, name string) (certificate, key []byte, roots 
 	return certificate, pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: keyDER}), roots
 }
 
-// Rule: a box that starts while it is apart serves the certificate that another box
-// obtained, from its own copy, also when it should have been renewed.
+// A box that starts while partitioned serves its local copy of the certificate that another box
+// obtained. It does so even if the certificate is due for renewal.
 func TestPublicListener_ServesCertWhilePartitioned(t *testing.T) {
 	withHTTPS := func(c *Config) { c.HTTPSAddr = "127.0.0.1:0" }
 	hen, dir := startBox(t, t.TempDir()), t.TempDir()
 	hen.createCircle(t)
 	duck := startBox(t, dir, withHTTPS)
 	duck.joinWithApproval(t, hen, circle.BoxLocation{House: "Oak Street", Box: "duck"}, "bert")
-	// The authority is nobody: what is served is what was put here.
+	// The certificate authority does not exist, so the box can serve only the certificate that the
+	// test stores.
 	err := hen.SetPublicName(t.Context(), domain.Settings{Domain: "hens.test", Provider: domain.ProviderManual, ACMEDirectoryURL: "https://127.0.0.1:1/dir"})
 	if err != nil {
 		t.Fatal(err)

@@ -17,8 +17,9 @@ var (
 	numberedSectionPattern = regexp.MustCompile(`DESIGN(\.md)?\s*§`)
 )
 
-// Rule: a Go or Markdown file that a comment or a text names is in the repository, and so is what a text
-// links to. A file of another project is named by its address, with https://.
+// Every Go or Markdown file that a comment or a document names must exist in the repository, and so
+// must every link target in a document. A file of another project must be named by its https://
+// URL.
 func TestReferences_NamedFilesExist(t *testing.T) {
 	paths, texts := collectDocText(t)
 	for from, text := range texts {
@@ -41,7 +42,8 @@ func TestReferences_NamedFilesExist(t *testing.T) {
 	}
 }
 
-// referenceExists reports whether a name leads to a file, from the folder of the text or from one above it.
+// referenceExists reports whether name refers to an existing file, relative to the folder of the
+// file from or to any folder above it.
 func referenceExists(paths []string, from, name string) bool {
 	for from != "." {
 		if from = path.Dir(from); slices.Contains(paths, path.Join(from, name)) {
@@ -51,7 +53,8 @@ func referenceExists(paths []string, from, name string) bool {
 	return false
 }
 
-// collectDocText returns all paths of the repository and, by path, the Markdown texts and the comments of Go files.
+// collectDocText returns all paths in the repository. It also returns, by path, the text of each
+// Markdown file and the comments of each Go file.
 func collectDocText(t *testing.T) (paths []string, texts map[string]string) {
 	t.Helper()
 	texts = map[string]string{}
@@ -62,7 +65,7 @@ func collectDocText(t *testing.T) (paths []string, texts map[string]string) {
 		if d.IsDir() && (name == "out" || name[0] == '.' && name != "." && name != ".ci") {
 			return fs.SkipDir
 		}
-		if paths = append(paths, name); path.Ext(name) != ".md" || strings.HasPrefix(name, "appliance/feature/site/templates/") { // those are pages, with a test of their own
+		if paths = append(paths, name); path.Ext(name) != ".md" || strings.HasPrefix(name, "appliance/feature/site/templates/") { // site templates are web pages and have their own test
 			return nil
 		}
 		b, err := os.ReadFile(path.Join(moduleRoot, name))

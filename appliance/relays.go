@@ -13,6 +13,8 @@ import (
 	"redhen/provision/statedir"
 )
 
+// loadRentedRelays reads the stored list of rented relays. It skips malformed lines and treats an
+// unreadable file as empty.
 func loadRentedRelays(dir string, log *slog.Logger) (list []addrbook.RentedRelay) {
 	b, err := atomicfile.ReadWithBackup(filepath.Join(dir, statedir.RelaysFile), 4<<10)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -29,10 +31,11 @@ func loadRentedRelays(dir string, log *slog.Logger) (list []addrbook.RentedRelay
 	return list
 }
 
-// RentedRelays returns the rented relays that a keeper named at the page.
+// RentedRelays returns the rented relays that a keeper has entered in the web UI.
 func (a *Appliance) RentedRelays() []addrbook.RentedRelay { return loadRentedRelays(a.cfg.Dir, a.log) }
 
-// SetRentedRelays has the circle reached through these rented relays, for good, beside those that the program was started with.
+// SetRentedRelays stores the rented relays through which the circle can be reached, and starts to
+// use them. They are used in addition to the relays in Config.
 func (a *Appliance) SetRentedRelays(relays []addrbook.RentedRelay) error {
 	var lines strings.Builder
 	for _, r := range relays {

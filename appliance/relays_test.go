@@ -9,7 +9,7 @@ import (
 	"redhen/provision/statedir"
 )
 
-// A line that is no relay costs that line alone.
+// A malformed line is skipped and does not affect the other relays.
 func TestLoadRentedRelays_SkipsMalformedLines(t *testing.T) {
 	dir := t.TempDir()
 	if got := loadRentedRelays(dir, slog.New(slog.DiscardHandler)); got != nil {

@@ -16,13 +16,14 @@ import (
 	"redhen/raftnode"
 )
 
-// A box that has left its circle, or is alone in it, can be used anew: it removes what it
-// has of its old life, and is as after its first start. The key goes, too: the old circle
-// knows it as that of a box which left.
+// A box that has left its circle, or is the only member, can be reset. A reset deletes everything
+// that the box has from its circle and leaves the box as it was after its first start. The box key
+// is deleted too, because the old circle knows it as the key of a box that has left.
 
-// FactoryReset has a box that is out of its circle, or alone in it, forget everything: Run ends
-// with raftnode.ErrRestartRequired, and the next start finds a fresh box. It returns
-// circle.ErrInCircle, and changes nothing, while there are others in the circle.
+// FactoryReset orders the deletion of all circle data on a box that is no longer in its circle or
+// is the only member. Run then returns [raftnode.ErrRestartRequired], and the next start brings up
+// an unclaimed box. If the box is in a circle with other boxes, FactoryReset returns
+// [circle.ErrInCircle] and changes nothing.
 func (a *Appliance) FactoryReset() error {
 	if !a.circle.HasRetired() && !a.circle.IsExcluded() && !a.circle.IsOnlyMember() {
 		return circle.ErrInCircle
@@ -34,16 +35,17 @@ func (a *Appliance) FactoryReset() error {
 	return nil
 }
 
-// signalReset ends Run, for the box to begin anew.
+// signalReset makes Run return so that the box can be reset.
 func (a *Appliance) signalReset() {
 	a.log.Info("box begins anew")
 	select {
 	case a.resetSignal <- struct{}{}:
-	default: // somebody was faster
+	default: // a reset has already been signalled
 	}
 }
 
-// waitForReset returns raftnode.ErrRestartRequired when the box is to begin anew.
+// waitForReset returns [raftnode.ErrRestartRequired] when a reset is requested, or nil when ctx is
+// done.
 func (a *Appliance) waitForReset(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
@@ -53,8 +55,8 @@ func (a *Appliance) waitForReset(ctx context.Context) error {
 	}
 }
 
-// finishPendingReset removes the old life, if the box is to begin anew; after a power cut, what is
-// left of it. Nothing in the state directory may be open.
+// finishPendingReset deletes the circle data if a reset is pending. It also completes a reset that
+// a power cut interrupted. No file in the state directory may be open.
 func finishPendingReset(dir string, log *slog.Logger) error {
 	markerPath := filepath.Join(dir, statedir.PendingResetFile)
 	if _, err := os.Stat(markerPath); errors.Is(err, fs.ErrNotExist) {
@@ -74,7 +76,7 @@ func finishPendingReset(dir string, log *slog.Logger) error {
 	if err := clearCircleSettings(seed.FileStore(filepath.Join(dir, statedir.SeedConfigFile))); err != nil {
 		return fmt.Errorf("begin anew: %w", err)
 	}
-	err := atomicfile.SyncDir(dir) // before the note goes
+	err := atomicfile.SyncDir(dir) // the deletions must be durable before the marker is removed
 	if err == nil {
 		err = atomicfile.Remove(markerPath)
 	}
@@ -85,19 +87,21 @@ func finishPendingReset(dir string, log *slog.Logger) error {
 	return nil
 }
 
-// circleFileNames returns the names in a state directory of what the box has from its circle, the keys first.
+// circleFileNames returns the names of the entries in the state directory that the box has from its
+// circle. The key files come first.
 func circleFileNames(dir string) (names []string) {
 	for _, pattern := range statedir.ScopeCircle.TopLevelPatterns() {
-		found, _ := fs.Glob(os.DirFS(dir), pattern) // fails for a bad pattern alone
+		found, _ := fs.Glob(os.DirFS(dir), pattern) // fails only for a malformed pattern
 		names = append(names, found...)
 		if _, err := os.Lstat(filepath.Join(dir, pattern+statedir.SuffixNew)); err == nil {
-			names = append(names, pattern+statedir.SuffixNew) // a spare would bring its note back
+			names = append(names, pattern+statedir.SuffixNew) // a backup copy would restore its state file
 		}
 	}
 	return names
 }
 
-// clearCircleSettings leaves of the card's settings what belongs to the computer.
+// clearCircleSettings reduces the settings taken from the SD card to those that belong to the
+// machine.
 func clearCircleSettings(data seed.Store) error {
 	current, err := seed.Load(data)
 	if retained := machineSettings(current); err != nil || !retained.Equal(current) {
@@ -106,6 +110,8 @@ func clearCircleSettings(data seed.Store) error {
 	return nil
 }
 
+// machineSettings returns the settings that describe the machine rather than the circle. They
+// survive a reset.
 func machineSettings(s seed.Seed) seed.Seed {
 	return seed.Seed{TimeZone: s.TimeZone, Country: s.Country, Wifi: s.Wifi, HotspotPassword: s.HotspotPassword}
 }

@@ -15,17 +15,20 @@ import (
 	"redhen/provision/statedir"
 )
 
-// A box that is stuck and does not heal begins anew by its keeper's hand. Nobody can log in there, so the word
-// comes by the card or by the socket; and nobody can see what it still has, so all is set aside, not removed.
+// A keeper can manually reset a degraded box that does not recover. Nobody can log in to such a
+// box, so the request comes from a file on the SD card or through the local socket. Nobody can see
+// what data the box still holds either, so the data is archived rather than deleted.
 
-// errResetNotNeeded says that nothing is wrong with the box that beginning anew would mend.
+// errResetNotNeeded means that the box has no problem that a reset would fix.
 var errResetNotNeeded = errors.New("the box need not begin anew")
 
-// archiveStagingDir is the folder in which a former life is being gathered. That it is there is the order.
+// archiveStagingDir is the directory in which the circle data is collected while it is being
+// archived. Its existence means that an archiving reset is pending.
 const archiveStagingDir = statedir.PreResetDirPrefix + "next"
 
-// ArchiveAndReset has a box that is stuck put all that it has from its circle into a folder: Run ends with
-// raftnode.ErrRestartRequired, and the next start finds a fresh box.
+// ArchiveAndReset orders a degraded box to move everything that it has from its circle into an
+// archive directory. Run then returns [raftnode.ErrRestartRequired], and the next start brings up
+// an unclaimed box.
 func (a *Appliance) ArchiveAndReset() error {
 	if !a.DegradedReason().IsFixedByReset() {
 		return errResetNotNeeded
@@ -42,7 +45,8 @@ func isArchivePending(dir string) bool {
 	return err == nil && info.IsDir()
 }
 
-// finishPendingArchive carries the order out, also after a power cut. Nothing in the state directory may be open.
+// finishPendingArchive carries out a pending archiving reset, or completes one that a power cut
+// interrupted. No file in the state directory may be open.
 func finishPendingArchive(dir string, log *slog.Logger) error {
 	if !isArchivePending(dir) {
 		return nil
@@ -68,7 +72,7 @@ func finishPendingArchive(dir string, log *slog.Logger) error {
 	return nil
 }
 
-// uniquePath returns path, with a number where something has that name.
+// uniquePath returns path, with a numeric suffix if a file of that name already exists.
 func uniquePath(path string) string {
 	for candidate, n := path, 2; ; candidate, n = fmt.Sprintf("%s-%d", path, n), n+1 {
 		if _, err := os.Lstat(candidate); err != nil {
@@ -77,8 +81,9 @@ func uniquePath(path string) string {
 	}
 }
 
-// handleCardResetRequest begins anew where a file on the card asks for it, and the box is still stuck after a moment. The file
-// goes in any case, and first: it must not wait there for a later day.
+// handleCardResetRequest resets the box if a flag file on the SD card requests a reset and the box
+// is still degraded after a short delay. The file is always removed, and is removed first, so that
+// it cannot trigger a reset on some later day.
 func (a *Appliance) handleCardResetRequest(ctx context.Context) error {
 	if a.cfg.BootDir == "" {
 		return nil

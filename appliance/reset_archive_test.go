@@ -14,14 +14,15 @@ import (
 	"redhen/provision/statedir"
 )
 
-// Rule: the word to begin anew is followed now, also when it crosses a start that works. It never waits for a later day.
+// A reset request takes effect at once, even if it arrives during a start that succeeds. It never
+// stays pending until some later day.
 func TestArchiveAndReset_TakesEffectDuringRetry(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	var calls atomic.Int32
 	s := serveInBackground(t, dir, func(c *Config) {
 		c.ListenSocket = func(dir string) (net.Listener, error) {
-			switch calls.Add(1) { // the second is the stand-in's
+			switch calls.Add(1) { // the second call comes from the fallback server
 			case 1:
 				return nil, errors.New("not yet")
 			case 3:
@@ -38,7 +39,7 @@ func TestArchiveAndReset_TakesEffectDuringRetry(t *testing.T) {
 	}
 }
 
-// Rule: a box without its key is erased by its own note alone.
+// A box that has lost its key is erased only by a reset marker with its own ID.
 func TestResetMarker_DoesNotEraseAnotherBox(t *testing.T) {
 	t.Parallel()
 	dir, id := newUsedStateDir(t)

@@ -16,8 +16,8 @@ import (
 	"redhen/raftnode"
 )
 
-// A box that is alone in its circle begins anew: Run says so, and what starts then is a
-// fresh box with another key, which can be claimed.
+// A box that is the only member of its circle can be reset. Run reports the reset, and the next
+// start brings up a box with a new key that can be claimed.
 func TestFactoryReset_RestartsAsUnclaimedBox(t *testing.T) {
 	dir := t.TempDir()
 	b := startBox(t, dir)
@@ -44,8 +44,8 @@ func TestFactoryReset_RestartsAsUnclaimedBox(t *testing.T) {
 	restarted.createCircle(t)
 }
 
-// Nothing of the old life is left, whatever a power cut has left of the removing; what
-// belongs to the computer stays.
+// A reset deletes all circle data, even if a power cut has interrupted the deletion. The files and
+// settings that belong to the machine remain.
 func TestFinishPendingReset_DeletesOnlyCircleData(t *testing.T) {
 	dir := t.TempDir()
 	b := startBox(t, dir)
@@ -61,7 +61,7 @@ func TestFinishPendingReset_DeletesOnlyCircleData(t *testing.T) {
 	if err := errors.Join(seed.Save(data, original), atomicfile.Replace(filepath.Join(dir, statedir.PendingResetFile), []byte(resetMarkerText)), os.RemoveAll(filepath.Join(dir, "shards"))); err != nil {
 		t.Fatal(err)
 	}
-	for range 2 { // the second time nothing is to be done
+	for range 2 { // the second call has nothing to do
 		if err := finishPendingReset(dir, slog.New(slog.DiscardHandler)); err != nil {
 			t.Fatal(err)
 		}

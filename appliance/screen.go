@@ -18,19 +18,20 @@ import (
 	"redhen/provision/qr"
 )
 
-// Panel is what a box shows without a browser. Either may be nil.
+// Panel holds the devices on which a box shows its state without a browser. Either field may be
+// nil.
 type Panel struct {
 	Screen Display
 	Light  StatusLight
 }
 
-// Display is a screen; *panel.Framebuffer is one.
+// Display is a screen that can show an image. [panel.Framebuffer] implements it.
 type Display interface {
 	Size() (width, height int)
 	Show(*image.RGBA) error
 }
 
-// StatusLight is a light; *panel.ActivityLED is one.
+// StatusLight is an indicator light. [panel.ActivityLED] implements it.
 type StatusLight interface{ Show(panel.LEDState) error }
 
 var (
@@ -38,11 +39,11 @@ var (
 	_ StatusLight = (*panel.ActivityLED)(nil)
 )
 
-// panelRefreshInterval is how often the panel looks for what no channel tells: the report.
+// panelRefreshInterval is how often the panel polls the status report, which has no change signal.
 const panelRefreshInterval = 10 * time.Second
 
-// runPanel keeps screen and light up to date until ctx ends. A screen that fails is
-// looked at again later: a box without its screen is still a box.
+// runPanel keeps the screen and the status light up to date until ctx is done. A screen error does
+// not stop the box. The screen is drawn again later.
 func (a *Appliance) runPanel(ctx context.Context) error {
 	p := a.cfg.Panel
 	if p.Screen == nil && p.Light == nil {
@@ -70,7 +71,7 @@ func (a *Appliance) runPanel(ctx context.Context) error {
 		}
 		if p.Light != nil && light != lastLight {
 			if lastLight = light; p.Light.Show(light) != nil {
-				p.Light = nil // it will not be better the next time
+				p.Light = nil // a retry would fail too
 			}
 		}
 		select {
@@ -84,13 +85,13 @@ func (a *Appliance) runPanel(ctx context.Context) error {
 	}
 }
 
-// currentPanel is what screen and light show now.
+// currentPanel returns what the screen and the status light should currently show.
 func (a *Appliance) currentPanel(ctx context.Context) (panel.ScreenContent, panel.LEDState) {
 	box, tr := a.BoxInfo(), a.screenTranslator(ctx)
 	box.FirstBoot = api.NewFirstBootStatus(tr, a.firstBoot.State())
 	var report status.Report
 	if box.Claimed && !a.releaseTooOld {
-		report, _ = a.statusMonitor.CachedReport(i18n.NewContext(ctx, tr)) // without one there is no sentence
+		report, _ = a.statusMonitor.CachedReport(i18n.NewContext(ctx, tr)) // without a report, the status sentence is empty
 	}
 	link := lanWebURL(box.WebAddress, a.networkAddrs())
 	s := panel.ScreenContent{
@@ -131,12 +132,13 @@ func boxDisplayName(house, box string) string {
 	return house + ", " + box
 }
 
-// networkAddrs are those of the box; a stand-in asks the machine.
+// networkAddrs returns the network addresses of the box. A fallback server has no p2p host, so it
+// lists the machine's interface addresses.
 func (a *Appliance) networkAddrs() (list []netip.AddrPort) {
 	if a.host != nil {
 		return a.host.Addrs()
 	}
-	all, _ := net.InterfaceAddrs() // then the screen shows none
+	all, _ := net.InterfaceAddrs() // on error the screen shows no address
 	for _, addr := range all {
 		if p, err := netip.ParsePrefix(addr.String()); err == nil && p.Addr().IsGlobalUnicast() {
 			list = append(list, netip.AddrPortFrom(p.Addr(), 0))
@@ -145,8 +147,8 @@ func (a *Appliance) networkAddrs() (list []netip.AddrPort) {
 	return list
 }
 
-// screenTranslator are in the language of whoever keeps the box, else in that of the country of its
-// Wi-Fi: nobody tells a screen who reads it.
+// screenTranslator returns the translator for the screen. The box cannot know who reads the screen,
+// so it uses the keeper's language, or else the language of the Wi-Fi country.
 func (a *Appliance) screenTranslator(ctx context.Context) *i18n.Translator {
 	if r := a.currentRoster(); r != nil && !a.releaseTooOld {
 		me, _ := r.Box(a.id)
@@ -162,7 +164,7 @@ func (a *Appliance) screenTranslator(ctx context.Context) *i18n.Translator {
 	return i18n.English()
 }
 
-// panelSummary says how the box is, in a sentence and by the light.
+// panelSummary summarizes the state of the box as a sentence and a light pattern.
 func panelSummary(tr *i18n.Translator, b api.BoxInfo, r status.Report) (string, panel.LEDState) {
 	switch {
 	case !b.DegradedReason.IsZero():
@@ -175,7 +177,7 @@ func panelSummary(tr *i18n.Translator, b api.BoxInfo, r status.Report) (string, 
 		return tr.Translate("screen.left"), panel.LEDActionNeeded
 	case !b.Claimed:
 		text := tr.Translate("screen.nobody")
-		if b.ClaimCode == "" && !b.HasPrintedClaimCode { // a gift that no code opens
+		if b.ClaimCode == "" && !b.HasPrintedClaimCode { // a gift that has no valid claim code
 			text = tr.Translate("hello.gift.broken")
 		}
 		if len(b.FirstBoot.Problems) > 0 {
@@ -194,8 +196,8 @@ func panelSummary(tr *i18n.Translator, b api.BoxInfo, r status.Report) (string, 
 	return r.SummaryText, panel.LEDBusy
 }
 
-// lanWebURL is the link to the pages that a phone in the house can open: at the
-// address that the box has there; empty when there is none.
+// lanWebURL returns the URL at which a phone on the local network can open the web UI. It prefers
+// the box's address on that network, and returns "" if the box has no usable address.
 func lanWebURL(listenAddr string, addrs []netip.AddrPort) string {
 	host, port, err := net.SplitHostPort(listenAddr)
 	if err != nil {
@@ -210,7 +212,7 @@ func lanWebURL(listenAddr string, addrs []netip.AddrPort) string {
 				break
 			}
 			if host == "" && !addr.IsLoopback() {
-				host = addr.String() // public, or IPv6: better than nothing
+				host = addr.String() // a public or IPv6 address is better than none
 			}
 		}
 	}

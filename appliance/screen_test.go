@@ -22,7 +22,7 @@ import (
 	"redhen/provision/qr"
 )
 
-// fakeDisplay is a screen and a light in memory.
+// fakeDisplay is an in-memory screen and status light.
 type fakeDisplay struct {
 	shownImages chan *image.RGBA
 	lightStates chan panel.LEDState
@@ -35,7 +35,7 @@ func (d *fakeDisplay) Show(img *image.RGBA) error {
 	return nil
 }
 
-// fakeLight is the light of a display.
+// fakeLight is the status light of a fakeDisplay.
 type fakeLight struct{ d *fakeDisplay }
 
 func (l fakeLight) Show(s panel.LEDState) error {
@@ -43,7 +43,7 @@ func (l fakeLight) Show(s panel.LEDState) error {
 	return nil
 }
 
-// decodeQR reads the code off a picture, as a phone does.
+// decodeQR decodes the QR code in an image, as a phone does.
 func decodeQR(t *testing.T, img *image.RGBA) string {
 	t.Helper()
 	var b bytes.Buffer
@@ -57,7 +57,8 @@ func decodeQR(t *testing.T, img *image.RGBA) string {
 	return text
 }
 
-// A fresh box shows how to open it; once it is in a circle it shows its name.
+// The screen of an unclaimed box shows how to open its web UI. Once the box is in a circle, the
+// screen shows its name.
 func TestScreen_ShowsURLThenBoxName(t *testing.T) {
 	d := &fakeDisplay{make(chan *image.RGBA, 100), make(chan panel.LEDState, 100)}
 	cfg := testConfig(t.TempDir())
@@ -96,7 +97,8 @@ func TestScreen_ShowsURLThenBoxName(t *testing.T) {
 	}
 }
 
-// pcMachineFS is a PC with a screen, and with a display in its socket or none.
+// pcMachineFS returns the /sys tree of a PC that has a video output, with or without a connected
+// display.
 func pcMachineFS(displayConnected bool) fstest.MapFS {
 	m := boardtest.NewFS("pc")
 	if displayConnected {
@@ -105,8 +107,8 @@ func pcMachineFS(displayConnected bool) fstest.MapFS {
 	return m
 }
 
-// Rule: a fresh box asks for its code, and for the password of its own network, only where
-// somebody is known to have them. A framebuffer is no display.
+// An unclaimed box requires its claim code and its hotspot password only if someone is known to
+// have them. A framebuffer alone does not count as a display.
 func TestClaim_RequiresCodeOnlyWithDisplay(t *testing.T) {
 	for name, c := range map[string]struct {
 		machine      fs.FS
@@ -130,7 +132,7 @@ func TestClaim_RequiresCodeOnlyWithDisplay(t *testing.T) {
 	}
 }
 
-// The code is read off every size of screen that there is.
+// The QR code is readable on screens of all sizes.
 func TestScreen_QRCodeReadableAtAllSizes(t *testing.T) {
 	const link = "http://192.168.178.141:8080/"
 	code, err := qr.Encode(link)

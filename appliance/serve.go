@@ -20,13 +20,19 @@ import (
 	"redhen/raftnode"
 )
 
-// Serve runs a box until ctx ends, once more whenever it begins anew. While it cannot start or go on, a stand-in
-// says why at its doors, on its screen and by its light, and it is tried again; so it is after two processes
-// in a row that crashed soon after their start. Started is told of each of them once its ports are open.
+// Serve runs a box until ctx is done, and starts it again after each reset. While the box cannot
+// start or keep running, Serve retries, and a fallback server shows the reason on the frontends,
+// the screen and the status light. The fallback server also runs after two consecutive processes
+// have crashed soon after starting. Serve calls started for each box and each fallback server once
+// its ports are open.
 //
-// Serve ends with update.ErrRestartRequired; with what whoever started it has to mend: a port, an address, statedir.ErrInUse;
-// and with whatever ends a release on trial, so that the one before comes back. A box that is too old
-// ends with ErrReleaseTooOld: when ctx does, and at once where it has no pages.
+// Serve returns without retrying in these cases:
+//
+//   - An update needs a restart. The error is [update.ErrRestartRequired].
+//   - The caller has to fix the problem, such as a bad port or address, or [statedir.ErrInUse].
+//   - Any error stops a release on trial, so that the box rolls back to the previous release.
+//   - The release is too old for the circle. Serve returns ErrReleaseTooOld when ctx is done, or at
+//     once if HTTP is disabled.
 func Serve(ctx context.Context, cfg Config, started func(api.BoxInfo) error) error {
 	if err := cfg.validate(); err != nil {
 		return err
@@ -34,7 +40,7 @@ func Serve(ctx context.Context, cfg Config, started func(api.BoxInfo) error) err
 	s := &supervisor{cfg: cfg, onStarted: started, stopFallback: func() {}}
 	defer func() { s.stopFallback() }()
 	if reason, crashedTwice := crashFileIn(cfg.Dir).read(); crashedTwice && !s.isReleaseOnTrial() {
-		s.retryDelay = maxBackoffFactor * cfg.RetryDelay // time enough to be read, and for handleCardResetRequest
+		s.retryDelay = maxBackoffFactor * cfg.RetryDelay // long enough to read the message, and for handleCardResetRequest
 		if err := s.waitInFallback(ctx, degraded.Reason{Code: degraded.CodeStoppedUnexpectedly, Detail: reason}); err != nil {
 			return err
 		}
@@ -57,33 +63,36 @@ func Serve(ctx context.Context, cfg Config, started func(api.BoxInfo) error) err
 	return nil
 }
 
-// supervisor is a box through its starts.
+// supervisor holds the state of Serve across restarts of the box.
 type supervisor struct {
 	cfg          Config
 	onStarted    func(api.BoxInfo) error
-	fallback     *Appliance    // nil while there is none
-	stopFallback func()        // ends it
-	retryDelay   time.Duration // before the last try
+	fallback     *Appliance    // nil while no fallback server runs
+	stopFallback func()        // stops the fallback server
+	retryDelay   time.Duration // the delay before the latest attempt
 }
 
-// permanentError is one that no further try mends: whoever started the box has to.
+// permanentError marks an error that a retry cannot fix. The caller that started the box has to fix
+// it.
 type permanentError struct{ error }
 
 func (e permanentError) Unwrap() error { return e.error }
 
 const (
-	// stableRunDuration is how long a box must have run for its end not to count as one of a row.
+	// stableRunDuration is how long a box must have run for its failure to reset the retry backoff.
 	stableRunDuration = 10 * time.Minute
-	// earlyCrashWindow is the same for a crash: a box that runs longer is of more use than its stand-in.
+	// earlyCrashWindow is the time after startup during which a crash counts toward a crash loop. A
+	// box that runs longer than this is more useful than its fallback server.
 	earlyCrashWindow = time.Minute
-	// maxBackoffFactor is so many times the first.
+	// maxBackoffFactor is the longest retry delay, as a multiple of the initial delay.
 	maxBackoffFactor = 6
 )
 
-// runOnce opens the box and runs it; the code tells which of them ended.
+// runOnce opens the box and runs it. The returned code says whether opening or running ended the
+// attempt.
 func (s *supervisor) runOnce(ctx context.Context) (degraded.Code, error) {
 	crash := crashFileIn(s.cfg.Dir)
-	if !s.isReleaseOnTrial() { // else the release before would be blamed
+	if !s.isReleaseOnTrial() { // otherwise a crash would be blamed on the previous release
 		crash.startRecording()
 	}
 	a, err := openAppliance(s.cfg, s.stopFallback)
@@ -98,14 +107,15 @@ func (s *supervisor) runOnce(ctx context.Context) (degraded.Code, error) {
 	}
 	startTime := time.Now()
 	err = a.Run(ctx)
-	crash.stopRecording() // not deferred: a panic would do it, too
+	crash.stopRecording() // not deferred, because a panic would run it too
 	if time.Since(startTime) > stableRunDuration {
 		s.retryDelay = 0
 	}
 	return degraded.CodeStoppedUnexpectedly, err
 }
 
-// notifyStarted tells of a start. The pages stay where they were told to be, also where any port would do.
+// notifyStarted calls the started callback. If the configured HTTP port is 0, it also pins the port
+// that was chosen, so that the web UI keeps the reported address across restarts.
 func (s *supervisor) notifyStarted(a *Appliance) error {
 	if _, port, _ := net.SplitHostPort(s.cfg.HTTPAddr); port == "0" {
 		s.cfg.HTTPAddr = a.Addr()
@@ -116,6 +126,7 @@ func (s *supervisor) notifyStarted(a *Appliance) error {
 	return nil
 }
 
+// isFatal reports whether Serve must return err instead of retrying.
 func (s *supervisor) isFatal(err error) bool {
 	_, permanent := errors.AsType[permanentError](err)
 	if permanent || errors.Is(err, statedir.ErrInUse) || errors.Is(err, ErrPublicListener) || errors.Is(err, update.ErrRestartRequired) {
@@ -129,7 +140,7 @@ func (s *supervisor) isReleaseOnTrial() bool {
 		return false
 	}
 	trial, err := s.cfg.Update.System.OnTrial()
-	return trial && err == nil // else it is not confirmed either, and goes when its time is up
+	return trial && err == nil // after an error the release is not confirmed either, and times out
 }
 
 func degradedReasonFor(err error, code degraded.Code) degraded.Reason {
@@ -142,7 +153,8 @@ func degradedReasonFor(err error, code degraded.Code) degraded.Reason {
 	return degraded.FromError(err, code)
 }
 
-// waitInFallback has the stand-in say why, and returns when it is time for the next try. The stand-in stays during that.
+// waitInFallback makes the fallback server show the reason, and returns when the next attempt is
+// due. The fallback server keeps running during that attempt.
 func (s *supervisor) waitInFallback(ctx context.Context, reason degraded.Reason) error {
 	unlock, err := statedir.AcquireLock(s.cfg.Dir)
 	if errors.Is(err, statedir.ErrInUse) {
@@ -151,14 +163,14 @@ func (s *supervisor) waitInFallback(ctx context.Context, reason degraded.Reason)
 	if err == nil {
 		defer unlock()
 	}
-	locked := err == nil // only then is the socket ours to take
+	locked := err == nil // only the holder of the lock may take over the socket
 	var socket net.Listener
 	if locked && (s.fallback == nil || s.fallback.socketListener == nil) {
 		if socket, err = s.cfg.ListenSocket(s.cfg.Dir); err == nil {
-			s.stopFallback() // for one that takes commands
+			s.stopFallback() // make way for a fallback server that accepts commands
 		}
 	}
-	if err != nil && reason.IsFixedByReset() { // it would mend neither, nor would the command arrive
+	if err != nil && reason.IsFixedByReset() { // a reset would fix neither lock nor socket, and its command could not arrive
 		reason = degraded.FromError(err, degraded.CodeStateDirUnusable)
 	}
 	if s.fallback == nil || s.fallback.DegradedReason() != reason {
@@ -179,15 +191,15 @@ func (s *supervisor) waitInFallback(ctx context.Context, reason degraded.Reason)
 	return nil
 }
 
-// startFallback starts a stand-in: a box that has nothing but its doors, its radio and its panel. Without
-// a socket commands read its notice.
+// startFallback starts a fallback server, which is an Appliance that runs only its frontends, Wi-Fi
+// and panel. If it has no socket, commands read the reason from its notice listener.
 func (s *supervisor) startFallback(ctx context.Context, reason degraded.Reason, locked bool, socket net.Listener) error {
 	a, p := newAppliance(s.cfg), readIdentityRecord(s.cfg.Dir)
 	a.fallbackReason.Store(&reason)
 	a.identity.Store(&p)
 	a.socketListener = socket
 	ctx, cancel := context.WithCancel(ctx)
-	var group errgroup.Group // no part ends the others
+	var group errgroup.Group // a service that fails does not stop the others
 	s.fallback, s.stopFallback = a, sync.OnceFunc(func() {
 		cancel()
 		if err := group.Wait(); err != nil {
@@ -217,7 +229,7 @@ func (s *supervisor) startFallback(ctx context.Context, reason degraded.Reason, 
 	return s.notifyStarted(a)
 }
 
-// openHTTPListener opens the port of the pages, where there are any.
+// openHTTPListener opens the listener of the web UI, unless HTTP is disabled.
 func (a *Appliance) openHTTPListener() (err error) {
 	if a.cfg.HTTPAddr == "" {
 		return nil

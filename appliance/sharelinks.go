@@ -9,7 +9,8 @@ import (
 	"redhen/provision/statedir"
 )
 
-// newGuestConfig returns the links for people outside the circle.
+// newGuestConfig creates the share links for people outside the circle, and returns the
+// configuration of the guest pages.
 func (a *Appliance) newGuestConfig() web.ShareLinkConfig {
 	return web.ShareLinkConfig{
 		Links: sharelink.New(sharelink.Config{
@@ -20,5 +21,5 @@ func (a *Appliance) newGuestConfig() web.ShareLinkConfig {
 	}
 }
 
-// ShareLinks returns those of the circle; nil at a box without pages.
+// ShareLinks returns the share links of the circle, or nil if HTTP is disabled.
 func (a *Appliance) ShareLinks() *sharelink.Manager { return a.shareLinks }

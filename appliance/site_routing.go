@@ -20,7 +20,7 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// SiteHostnames returns the host names of the circle's sites.
+// SiteHostnames returns the component that manages the host names of the circle's sites.
 func (a *Appliance) SiteHostnames() *hostnames.Manager { return a.public.siteHosts }
 
 func (a *Appliance) newSiteHostnames() *hostnames.Manager {
@@ -31,10 +31,13 @@ func (a *Appliance) newSiteHostnames() *hostnames.Manager {
 	})
 }
 
-// supportsSites reports whether the circle can have any: no box of it takes a session that a site could set.
+// supportsSites reports whether the circle's format level allows sites. At that level no box
+// accepts a session cookie that a site could have set.
 func (a *Appliance) supportsSites() bool { return a.node.Level() >= sharedspace.MinFormatLevel }
 
-// customDomainCertOrder is that for own domains, at the box that leads. After a theft their keys change once the circle's secret has.
+// customDomainCertOrder returns the certificate order for the custom domains of sites. The second
+// result is true only on the leader of the circle state. After a theft, the keys of these
+// certificates change once the circle's secret has been rotated.
 func (a *Appliance) customDomainCertOrder(ctx context.Context) (certs.Order, bool) {
 	s, ok, err := a.public.domain.Settings()
 	if err != nil || !ok || !a.supportsSites() {
@@ -46,7 +49,8 @@ func (a *Appliance) customDomainCertOrder(ctx context.Context) (certs.Order, boo
 	return order, leads && (err == nil || errors.Is(err, fs.ErrNotExist))
 }
 
-// servesSiteName is servesPublicName for the name of a site, and for a name below the circle's that nobody has.
+// servesSiteName is the part of servesPublicName that handles the host name of a site, or an
+// unassigned subdomain of the circle's public name.
 func (a *Appliance) servesSiteName(name string, acme bool) bool {
 	p := &a.public
 	_, claimed := p.siteHosts.ClaimingSite(name)
@@ -57,13 +61,16 @@ func (a *Appliance) servesSiteName(name string, acme bool) bool {
 	return (claimed || below) && isServingVisitors(a.cfg.Dir) && p.siteHosts.HasCertificate(name)
 }
 
-// declinesSite reports whether a site's visitors are better off at another house: here they would only read why.
+// declinesSite reports whether the visitors of a site should be sent to another house. That is so
+// if the site is hidden on this box or the monthly traffic allowance is used up, because this box
+// would only show them an explanation.
 func (a *Appliance) declinesSite(name string) bool {
 	s, ok := a.public.siteHosts.ClaimingSite(name)
 	return ok && (s.DisabledHere || a.public.shaper.MonthlyUsage().IsExhausted())
 }
 
-// routeSiteName says who serves a name that is none of the pages'. near are the boxes in reach, this one first.
+// routeSiteName returns the boxes that serve a host name which does not belong to the web UI. The
+// reachable boxes start with this box.
 func (a *Appliance) routeSiteName(name string, reachable []ident.BoxID) ingress.Route {
 	s, ok := a.public.siteHosts.ClaimingSite(name)
 	if !ok {
@@ -74,9 +81,10 @@ func (a *Appliance) routeSiteName(name string, reachable []ident.BoxID) ingress.
 	return buildSiteRoute(reachable, holders, hiders, a.declinesSite(name))
 }
 
-// siteHoldersAndHiders returns which of some boxes have a copy of a site, and whose keepers have switched it off.
+// siteHoldersAndHiders returns those of the given boxes that hold a replica of the site, and those
+// whose keepers have hidden the site.
 func (a *Appliance) siteHoldersAndHiders(s site.Site, boxes []ident.BoxID) (holders, hiders []ident.BoxID) {
-	_ = a.node.ViewCircleState(func(v circlestate.View) error { // then all are as good
+	_ = a.node.ViewCircleState(func(v circlestate.View) error { // on error, all boxes rank equally
 		p, _ := v.Placement(s.ID)
 		for _, b := range boxes {
 			if slices.ContainsFunc(p.Replicas, func(r placement.Replica) bool { return r.Box == b }) {
@@ -91,8 +99,8 @@ func (a *Appliance) siteHoldersAndHiders(s site.Site, boxes []ident.BoxID) (hold
 	return holders, hiders
 }
 
-// buildSiteRoute has the boxes with a copy first, and leaves out those that hide the site. This box, near[0], is
-// the last one tried if it declines.
+// buildSiteRoute orders the reachable boxes so that those with a replica come first, and omits
+// those that hide the site. If this box, reachable[0], declines the site, it is tried last.
 func buildSiteRoute(reachable, holders, hiders []ident.BoxID, declinesSite bool) ingress.Route {
 	r := ingress.Route{IsKnownHost: true, IsSite: true}
 	for _, b := range slices.Concat(holders, reachable) {
@@ -104,7 +112,7 @@ func buildSiteRoute(reachable, holders, hiders []ident.BoxID, declinesSite bool)
 		}
 	}
 	if i := slices.Index(r.Boxes, reachable[0]); i == 0 {
-		r.NumPreferred = 1 // passing on would cost two lines
+		r.NumPreferred = 1 // forwarding would use the uplinks of two houses
 	} else if i < 0 || i >= ingress.MaxForwardAttempts {
 		r.Boxes = append(r.Boxes[:min(len(r.Boxes), ingress.MaxForwardAttempts-1)], reachable[0])
 		r.NumPreferred = min(r.NumPreferred, len(r.Boxes)-1)
@@ -112,7 +120,9 @@ func buildSiteRoute(reachable, holders, hiders []ident.BoxID, declinesSite bool)
 	return r
 }
 
-// meterForwardedBytes counts what this box's door carries from another house: it goes over this house's line, too.
+// meterForwardedBytes counts the bytes that this box forwards from another house to a client,
+// because they also use this house's uplink. For site visitors on the internet it also waits for
+// the rate limit.
 func (a *Appliance) meterForwardedBytes(ctx context.Context, to netip.Addr, n int, isSiteVisitor bool) error {
 	if a.public.shaper.RecordSent(to, n); !isSiteVisitor || !shaper.IsExternal(to) {
 		return nil
@@ -120,7 +130,8 @@ func (a *Appliance) meterForwardedBytes(ctx context.Context, to netip.Addr, n in
 	return a.public.shaper.WaitN(ctx, n)
 }
 
-// remoteHouseRTTs are the last round trips over this house's line.
+// remoteHouseRTTs returns the latest round-trip times to boxes in other houses, which are measured
+// over this house's uplink.
 func (a *Appliance) remoteHouseRTTs() map[ident.BoxID]time.Duration {
 	r, rtts := a.circle.Roster(), map[ident.BoxID]time.Duration{}
 	self, _ := r.Box(a.id)
@@ -132,7 +143,8 @@ func (a *Appliance) remoteHouseRTTs() map[ident.BoxID]time.Duration {
 	return rtts
 }
 
-// trafficExhaustedKey is an entry of the vault, which is there while a box has sent strangers all that it gives.
+// trafficExhaustedKey returns the name of the vault entry that exists while a box has used up its
+// traffic allowance for visitors.
 func trafficExhaustedKey(box ident.BoxID) string { return "own/rests/" + string(box) }
 
 func (a *Appliance) isTrafficExhausted(box ident.BoxID) bool {
@@ -140,7 +152,9 @@ func (a *Appliance) isTrafficExhausted(box ident.BoxID) bool {
 	return err == nil
 }
 
-// publishTrafficExhausted lets the box that keeps the name know whether sites should lead to this door.
+// publishTrafficExhausted records in the vault whether this box has used up its traffic allowance.
+// The box that maintains the DNS records uses the entry to decide whether the names of sites should
+// point to this box.
 func (a *Appliance) publishTrafficExhausted(ctx context.Context) error {
 	switch spent := a.public.shaper.MonthlyUsage().IsExhausted(); {
 	case spent == a.isTrafficExhausted(a.id) || !a.public.domain.HasWildcard():

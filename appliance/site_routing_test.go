@@ -8,7 +8,8 @@ import (
 	"redhen/provision/ident"
 )
 
-// Rule: a site's houses come first, the nearest first; none whose keeper has switched it off; this box, a, has the last word.
+// The boxes that hold a site come first, nearest first. Boxes whose keeper has hidden the site are
+// omitted. This box, a, is always included as the last resort.
 func TestBuildSiteRoute_PrefersReplicaHolders(t *testing.T) {
 	boxes := func(s string) (list []ident.BoxID) {
 		for _, b := range strings.Fields(s) {
@@ -19,7 +20,7 @@ func TestBuildSiteRoute_PrefersReplicaHolders(t *testing.T) {
 	for _, c := range []struct {
 		holders, hiders string
 		declines        bool
-		want            string // boxes, and how many of them are as good
+		want            string // the boxes, and how many of the first are preferred equally
 	}{
 		{"a c e", "", false, "[a c e b d f] 1"},
 		{"c e", "", false, "[c e a b d f] 2"},

@@ -7,7 +7,7 @@ import (
 	"redhen/appliance/frontend/sitehost/webxdc"
 )
 
-// newSiteGate returns what stands before the sites.
+// newSiteGate creates the access control gate in front of the hosted sites.
 func (a *Appliance) newSiteGate() *access.Gate {
 	return access.New(access.Config{
 		Sites: a.Sites(), Server: a.public.shaper.WrapSiteServer(a.newSiteServer()), Tickets: a.accounts, ShareLinks: a.shareLinks, LanguagePrefs: a.languagePrefs, Logger: a.log,
@@ -15,11 +15,11 @@ func (a *Appliance) newSiteGate() *access.Gate {
 	})
 }
 
-// newSiteServer answers those whom the gate has let in.
+// newSiteServer returns the server for the site requests that the gate has admitted.
 func (a *Appliance) newSiteServer() site.Server {
 	houses := func() int { return len(a.circle.Roster().Houses()) }
 	return webxdc.New(webxdc.Config{Sites: a.Sites(), HouseCount: houses, Thumbnails: a.shared.thumbnails, Now: a.localTime}, render.New(a.Sites()))
 }
 
-// SiteGate returns what stands before the sites; nil at a box without pages.
+// SiteGate returns the access control gate of the hosted sites, or nil if HTTP is disabled.
 func (a *Appliance) SiteGate() *access.Gate { return a.siteGate }

@@ -24,8 +24,8 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// spaceProvider finds the spaces of people for the doors: an account sees its own, and the albums that
-// it has a right in.
+// spaceProvider gives the frontends access to spaces. An account sees its own space and the albums
+// to which it has access.
 type spaceProvider struct {
 	node   *raftnode.Node
 	box    ident.BoxID
@@ -60,19 +60,21 @@ func (a *Appliance) trash() trash.Purger {
 	return trash.Purger{Circle: a.node, OpenStore: open, Now: a.localTime}
 }
 
-// sharedSpaceTrashStore is the files of an album or a site, for the trash.
+// sharedSpaceTrashStore presents the files of an album or a site to the trash. It estimates the
+// reclaimable space from the whole underlying space.
 type sharedSpaceTrashStore struct {
 	space.Store
 	underlying nodeStore
 }
 
-// EstimatePurge says what ends with removed files.
+// EstimatePurge returns the contents that purging the nodes would delete, and the number of bytes
+// that this would free.
 func (w sharedSpaceTrashStore) EstimatePurge(ctx context.Context, nodes []catalog.NodeID) ([]manifest.Fingerprint, int64, error) {
 	return w.underlying.EstimatePurge(ctx, nodes)
 }
 
-// SpaceNames returns the name of the space that has an account's own files. Albums have names by
-// chance, and are listed by Albums.
+// SpaceNames returns the name of the space that holds an account's own files. Album spaces have
+// random names, and are listed by [Appliance.Albums] instead.
 func (s spaceProvider) SpaceNames(_ context.Context, account ident.AccountID) (names []string, err error) {
 	err = s.node.ViewCircleState(func(v circlestate.View) error {
 		acc, _ := v.Account(account)
@@ -84,27 +86,30 @@ func (s spaceProvider) SpaceNames(_ context.Context, account ident.AccountID) (n
 	return names, err
 }
 
-// Space returns an account's view of a space, space.ErrNotFound when it may not see one of that name.
+// Space returns an account's view of the named space. It returns [space.ErrNotFound] if the account
+// has no access to a space of that name.
 func (s spaceProvider) Space(_ context.Context, account ident.AccountID, name string) (*space.FS, error) {
 	return s.openView(spaceByNameForUser(account, name), func(sp circlestate.Space) (ident.AccountID, circlestate.Permission) {
 		return account, sp.PermissionOf(account)
 	})
 }
 
-// As is Space by the ID: for whoever acts in an account's name, as the guests of a link do.
+// As is like Space, but finds the space by its ID. It is for callers that act on behalf of an
+// account, as the guests of a share link do.
 func (s spaceProvider) As(account ident.AccountID, id ident.ShardID) (*space.FS, error) {
 	return s.openView(spaceByID(id), func(sp circlestate.Space) (ident.AccountID, circlestate.Permission) {
 		return account, sp.PermissionOf(account)
 	})
 }
 
-// ReadOnlySpace returns a view of a space that only reads, and is nobody's.
+// ReadOnlySpace returns a read-only view of a space that belongs to no account.
 func (s spaceProvider) ReadOnlySpace(id ident.ShardID) (*space.FS, error) {
 	return s.openView(spaceByID(id), func(circlestate.Space) (ident.AccountID, circlestate.Permission) {
 		return "", circlestate.PermissionView
 	})
 }
 
+// spaceLookup finds a space in the circle state.
 type spaceLookup func(circlestate.View) (circlestate.Space, bool)
 
 func spaceByName(name string) spaceLookup {
@@ -115,7 +120,9 @@ func spaceByID(id ident.ShardID) spaceLookup {
 	return func(v circlestate.View) (circlestate.Space, bool) { return v.Space(id) }
 }
 
-// openView returns the view that somebody has of a space, space.ErrNotFound when it has ended or they have no right in it.
+// openView returns a view of the space that find selects, for the account and with the right that
+// accessFor returns. It returns [space.ErrNotFound] if the space does not exist or was deleted, or
+// if the account has no right in it.
 func (s spaceProvider) openView(find spaceLookup, accessFor func(circlestate.Space) (ident.AccountID, circlestate.Permission)) (fs *space.FS, err error) {
 	err = s.node.ViewCircleState(func(v circlestate.View) error {
 		sp, ok := find(v)
@@ -125,7 +132,7 @@ func (s spaceProvider) openView(find spaceLookup, accessFor func(circlestate.Spa
 			return space.ErrNotFound
 		case v.IsAlbum(sp):
 			fs = s.albums().RestrictedFS(sp, who, right)
-		case sp.Site != nil && right < circlestate.PermissionManage: // visitors come by its own door
+		case sp.Site != nil && right < circlestate.PermissionManage: // visitors reach a site through the site gate
 			return space.ErrNotFound
 		case sp.Site != nil:
 			fs = s.sites().GuardedView(sp, who)
@@ -139,14 +146,14 @@ func (s spaceProvider) openView(find spaceLookup, accessFor func(circlestate.Spa
 	return fs, err
 }
 
-// fullAccessConfig describes a view of all that is in a space, with every right.
+// fullAccessConfig returns the configuration of a view of everything in a space, with full rights.
 func (s spaceProvider) fullAccessConfig(sp circlestate.Space, who ident.AccountID) space.Config {
 	files := s.node.Space(sp.ID)
 	st := localContentStore{nodeStore{files, s.node, who}, s}
 	return space.Config{Store: st, CheckFreeSpace: st.checkFreeSpace, Account: who, RootTime: time.UnixMilli(sp.Created), Usage: s.usageFunc(files)}
 }
 
-// usageFunc returns what counts the room of a space.
+// usageFunc returns a function that reports the used and available bytes of a space.
 func (s spaceProvider) usageFunc(files *raftnode.Space) func(context.Context) (space.Usage, error) {
 	return func(ctx context.Context) (space.Usage, error) {
 		stats, err := files.Stats(ctx)
@@ -157,7 +164,7 @@ func (s spaceProvider) usageFunc(files *raftnode.Space) func(context.Context) (s
 	}
 }
 
-// AllSpaces returns all spaces of the circle, by their names.
+// AllSpaces returns all spaces of the circle, sorted by name.
 func (s spaceProvider) AllSpaces() (list []circlestate.Space, err error) {
 	err = s.node.ViewCircleState(func(v circlestate.View) error {
 		list = v.Spaces()
@@ -167,14 +174,14 @@ func (s spaceProvider) AllSpaces() (list []circlestate.Space, err error) {
 	return list, err
 }
 
-// OwnerView returns the view of a space that its owner has.
+// OwnerView returns the owner's view of the named space.
 func (s spaceProvider) OwnerView(name string) (*space.FS, error) {
 	return s.openView(spaceByName(name), func(sp circlestate.Space) (ident.AccountID, circlestate.Permission) {
 		return sp.Owner, circlestate.PermissionManage
 	})
 }
 
-// localContentStore is a store that knows which bytes lie at this box.
+// localContentStore is a nodeStore that also knows which file contents are stored on this box.
 type localContentStore struct {
 	nodeStore
 	provider spaceProvider
@@ -182,8 +189,8 @@ type localContentStore struct {
 
 var _ space.LocalContentChecker = localContentStore{}
 
-// HasContentLocally reports whether this box keeps a copy of the space, and has every chunk of a content of it.
-// Without a copy, chunks that are here may be garbage, and about to go.
+// HasContentLocally reports whether this box has a replica of the space and every chunk of c.
+// Without a replica, the chunks on this box may be garbage that is about to be collected.
 func (s localContentStore) HasContentLocally(ctx context.Context, c manifest.Content) bool {
 	if !slices.Contains(spaceLocator{Node: s.provider.node}.Holders(s.Shard()), s.provider.box) {
 		return false
@@ -197,16 +204,17 @@ func (s localContentStore) HasContentLocally(ctx context.Context, c manifest.Con
 	return true
 }
 
-// nodeStore is a space of the node with the errors that the doors know.
+// nodeStore adapts a space of the Raft node to [space.Store]. It translates the node's errors into
+// those that the frontends know.
 type nodeStore struct {
 	*raftnode.Space
 	node   *raftnode.Node
-	author ident.AccountID // whose removed files make room for an upload
+	author ident.AccountID // the account whose trash may be purged to make room for an upload
 }
 
 var _ space.Store = nodeStore{}
 
-// Upload stores bytes.
+// Upload stores the bytes from r and returns their content descriptor.
 func (s nodeStore) Upload(ctx context.Context, r io.Reader) (manifest.Content, error) {
 	c, err := s.UploadFor(ctx, s.author, r, space.SizeHint(r))
 	return c, translateUploadError(err)
@@ -216,7 +224,8 @@ func (s nodeStore) checkFreeSpace(ctx context.Context, size int64) error {
 	return translateUploadError(s.CheckFits(ctx, s.author, size))
 }
 
-// translateUploadError is known for an error of an upload.
+// translateUploadError is like translateNodeError, but also distinguishes the reasons why there is
+// no space for an upload.
 func translateUploadError(err error) error {
 	switch {
 	case errors.Is(err, raftnode.ErrReclaimedTooLittle):
@@ -233,85 +242,87 @@ func translateUploadError(err error) error {
 	return translateNodeError(err)
 }
 
-// EstimatePurge says what ends with removed files.
+// EstimatePurge returns the contents that purging the nodes would delete, and the number of bytes
+// that this would free.
 func (s nodeStore) EstimatePurge(ctx context.Context, nodes []catalog.NodeID) ([]manifest.Fingerprint, int64, error) {
 	contents, frees, err := s.Space.EstimatePurge(ctx, nodes)
 	return contents, frees, s.translateError(err)
 }
 
-// Write carries an operation out.
+// Write applies an operation to the space.
 func (s nodeStore) Write(ctx context.Context, author ident.AccountID, op catalog.Op, minCopies int) (catalog.Outcome, int, error) {
 	out, copies, err := s.Space.Write(ctx, author, op, minCopies)
 	return out, copies, s.translateError(err)
 }
 
-// Stat returns what stands at a path.
+// Stat returns the entry at a path.
 func (s nodeStore) Stat(ctx context.Context, path string) (catalog.Entry, error) {
 	e, err := s.Space.Stat(ctx, path)
 	return e, s.translateError(err)
 }
 
-// List returns some entries of a directory.
+// List returns up to limit entries of a directory.
 func (s nodeStore) List(ctx context.Context, path, from string, limit int) ([]catalog.Entry, error) {
 	list, err := s.Space.List(ctx, path, from, limit)
 	return list, s.translateError(err)
 }
 
-// LookupName returns what is in the way of a name.
+// LookupName returns the entry in dir that conflicts with name, if there is one.
 func (s nodeStore) LookupName(ctx context.Context, dir, name string) (*catalog.Entry, error) {
 	e, err := s.Space.LookupName(ctx, dir, name)
 	return e, s.translateError(err)
 }
 
-// Rules tells by which rules the space is kept.
+// Rules returns the catalog rules that apply to the space.
 func (s nodeStore) Rules(ctx context.Context) (catalog.FormatState, error) {
 	rules, err := s.Space.Rules(ctx)
 	return rules, s.translateError(err)
 }
 
-// Versions returns the kept versions of a file.
+// Versions returns the retained versions of a file.
 func (s nodeStore) Versions(ctx context.Context, path string) ([]catalog.Version, error) {
 	list, err := s.Space.Versions(ctx, path)
 	return list, s.translateError(err)
 }
 
-// ListTrash returns some of what was removed.
+// ListTrash returns up to limit entries of the trash.
 func (s nodeStore) ListTrash(ctx context.Context, from string, limit int) ([]catalog.TrashEntry, error) {
 	list, err := s.Space.ListTrash(ctx, from, limit)
 	return list, s.translateError(err)
 }
 
-// Locks returns the locks in force.
+// Locks returns the active locks.
 func (s nodeStore) Locks(ctx context.Context) ([]catalog.Lock, error) {
 	list, err := s.Space.Locks(ctx)
 	return list, s.translateError(err)
 }
 
-// Search returns entries whose names have all words of a text.
+// Search returns the entries whose names contain all words of text.
 func (s nodeStore) Search(ctx context.Context, text string, limit int) ([]catalog.SearchResult, bool, error) {
 	list, more, err := s.Space.Search(ctx, text, limit)
 	return list, more, s.translateError(err)
 }
 
-// Find returns entries by their kind and time.
+// Find returns the entries that match a query by file type and time.
 func (s nodeStore) Find(ctx context.Context, path string, q catalog.Query, limit int) ([]catalog.SearchResult, bool, error) {
 	list, more, err := s.Space.Find(ctx, path, q, limit)
 	return list, more, s.translateError(err)
 }
 
-// Locate returns the entry whose node begins with some bytes.
+// Locate returns the entry whose node ID starts with prefix.
 func (s nodeStore) Locate(ctx context.Context, prefix []byte) (catalog.SearchResult, error) {
 	found, err := s.Space.Locate(ctx, prefix)
 	return found, s.translateError(err)
 }
 
-// Size returns the bytes below a path.
+// Size returns the total size in bytes of the files below a path.
 func (s nodeStore) Size(ctx context.Context, path string) (int64, error) {
 	size, err := s.Space.Size(ctx, path)
 	return size, s.translateError(err)
 }
 
-// translateError tells a space that stayed with the other side of a parting from one that is lost.
+// translateError is like translateNodeError, but distinguishes a space that stayed with the other
+// side of a circle split from a space that is lost.
 func (s nodeStore) translateError(err error) error {
 	if errors.Is(err, raftnode.ErrSpaceLost) && isOnOtherSideOfSplit(s.node, s.Shard()) {
 		return fmt.Errorf("%w: %w", space.ErrSpaceLeftInSplit, err)
@@ -320,14 +331,15 @@ func (s nodeStore) translateError(err error) error {
 }
 
 func isOnOtherSideOfSplit(node *raftnode.Node, id ident.ShardID) (is bool) {
-	_ = node.ViewCircleState(func(v circlestate.View) error { // without a circle there is no other side
+	_ = node.ViewCircleState(func(v circlestate.View) error { // a box without a circle has had no split
 		is = len(v.SplitOffHolders(id)) > 0
 		return nil
 	})
 	return is
 }
 
-// translateNodeError adds to an error of the node what the doors call it.
+// translateNodeError wraps an error of the Raft node with the corresponding error of package space,
+// which the frontends know.
 func translateNodeError(err error) error {
 	if err == nil {
 		return nil

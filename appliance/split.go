@@ -14,10 +14,11 @@ func (a *Appliance) newSplitManager() *circlesplit.Manager {
 	})
 }
 
-// SplitManager returns the part of this box that handles circle splits.
+// SplitManager returns the component that handles circle splits on this box.
 func (a *Appliance) SplitManager() *circlesplit.Manager { return a.splitManager }
 
-// exclusionStatus tells the status whether this box has parted, or was called stolen.
+// exclusionStatus tells the status monitor whether this box has split from the circle or was
+// reported stolen. It returns nil otherwise.
 func (a *Appliance) exclusionStatus() *status.Departure {
 	self, _ := a.circle.LatestRoster().Box(a.id)
 	if !self.Status.IsLockedOut() {

@@ -25,15 +25,16 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// updateAttempt is what statedir.InstalledUpdateFile says.
+// updateAttempt describes the most recently installed update. It is stored in the file
+// [statedir.InstalledUpdateFile].
 type updateAttempt struct {
 	Release        string        `json:"release"`
 	Number         uint64        `json:"number"`
 	At             time.Time     `json:"at,omitzero"`
-	ReachablePeers []ident.BoxID `json:"links,omitempty"` // that were up before
+	ReachablePeers []ident.BoxID `json:"links,omitempty"` // the peers that were reachable before the update
 }
 
-// openUpdater opens the updater, where the box follows releases.
+// openUpdater creates the updater, if updates are enabled.
 func (a *Appliance) openUpdater() error {
 	if a.cfg.Update == nil {
 		return nil
@@ -45,7 +46,7 @@ func (a *Appliance) openUpdater() error {
 		agreed, _, err := a.circle.FormatLevels()
 		if err != nil {
 			a.log.Warn("formats of the circle", "err", err)
-			return layout.FormatLevel // what runs is not too old
+			return layout.FormatLevel // the running release is assumed not to be too old
 		}
 		return agreed
 	}
@@ -53,8 +54,8 @@ func (a *Appliance) openUpdater() error {
 	if _, ok := cfg.CardSystem(); ok {
 		a.dataDisks = &dataDiskManager{Manager: &datadisk.Manager{RootFS: a.cfg.MachineFS, CardDataDir: layout.DataDir, StateDir: a.cfg.Dir}, updater: a.updater}
 	}
-	a.host.Handle(update.Protocol, p2p.AllowDeparted, a.updater.HandleStream) // who was given up may need it to come home
-	if t, ok := a.loadUpdateAttempt(); ok && t.Number != cfg.Running.Number { // also where no diary will hear of it
+	a.host.Handle(update.Protocol, p2p.AllowDeparted, a.updater.HandleStream) // a removed box may need a release in order to rejoin
+	if t, ok := a.loadUpdateAttempt(); ok && t.Number != cfg.Running.Number { // record the rollback even if the event log never gets it
 		if _, err := a.updater.RecordFailure(t.Number, t.At); err != nil {
 			a.log.Warn("release that did not do well", "err", err)
 		}
@@ -62,12 +63,12 @@ func (a *Appliance) openUpdater() error {
 	return nil
 }
 
-// updateLockTTL is how long an update may take until another box may begin with one.
+// updateLockTTL is how long an update may take before another box may start one.
 const updateLockTTL = 30 * time.Minute
 
-// setUpdateLock takes the circle's one turn to update a box, or gives it back. Where the circle
-// cannot be asked, nobody else gets a turn either, and this box goes ahead unless it knows
-// of one that has the turn: whoever is left alone can still be updated.
+// setUpdateLock acquires or releases the circle-wide lock that lets only one box update at a time.
+// If the circle is unreachable, no other box can acquire the lock either. This box then proceeds
+// unless it knows that another box holds the lock, so that an isolated box can still be updated.
 func (a *Appliance) setUpdateLock(ctx context.Context, acquire bool) error {
 	if !a.circle.IsClaimed() || a.needsUpdateToParticipate() {
 		return nil
@@ -88,7 +89,7 @@ func (a *Appliance) setUpdateLock(ctx context.Context, acquire bool) error {
 	return nil
 }
 
-// fetchUpdatesFromPeers takes releases that did well at other boxes, until ctx ends.
+// fetchUpdatesFromPeers installs releases that have run well on other boxes, until ctx is done.
 func (a *Appliance) fetchUpdatesFromPeers(ctx context.Context) error {
 	if a.updater == nil {
 		return nil
@@ -105,7 +106,8 @@ func (a *Appliance) fetchUpdatesFromPeers(ctx context.Context) error {
 	})
 }
 
-// cardWriter writes cards for others from the slot that runs, nil where there is none.
+// cardWriter returns the writer that makes SD cards for other boxes from the running slot. It
+// returns nil if the box does not run from an SD card.
 func (a *Appliance) cardWriter() api.SDCardWriter {
 	card, ok := a.cfg.Update.CardSystem()
 	if !ok {
@@ -115,8 +117,8 @@ func (a *Appliance) cardWriter() api.SDCardWriter {
 	return flash.CardWriter{RootFS: a.cfg.MachineFS, System: flash.NewRunningSystem(a.cfg.Update.Running, running, card.BootDir, card.RootDevice(running), a.cfg.Dir)}
 }
 
-// dataDiskManager has the box keep its data on a disk. It moves there at the next start, when
-// redhen does not run.
+// dataDiskManager lets the box store its data on an external disk. The data moves to the disk
+// during the next boot, while redhen is not running.
 type dataDiskManager struct {
 	*datadisk.Manager
 	updater *update.Updater
@@ -124,16 +126,19 @@ type dataDiskManager struct {
 
 var _ api.DataDiskManager = (*dataDiskManager)(nil)
 
-// FormatAndAssign implements api.DataDiskManager. A release on trial that restarts might be given up for that.
+// FormatAndAssign implements [api.DataDiskManager]. It refuses while a release is on trial, because
+// the restart might cause that release to be rolled back.
 func (d *dataDiskManager) FormatAndAssign(ctx context.Context, device, confirmation string) (datadisk.Candidate, error) {
 	return d.applyAndRestart(func() (datadisk.Candidate, error) { return d.Manager.FormatAndAssign(ctx, device, confirmation) })
 }
 
-// AdoptDisk implements web.DiskAdopter.
+// AdoptDisk implements [web.DiskAdopter].
 func (d *dataDiskManager) AdoptDisk(device string) (datadisk.Candidate, error) {
 	return d.applyAndRestart(func() (datadisk.Candidate, error) { return d.Manager.AdoptDisk(device) })
 }
 
+// applyAndRestart calls apply and requests a restart if it succeeds. It refuses while a release is
+// on trial.
 func (d *dataDiskManager) applyAndRestart(apply func() (datadisk.Candidate, error)) (datadisk.Candidate, error) {
 	trial, err := d.updater.OnTrial()
 	if err != nil {
@@ -149,15 +154,15 @@ func (d *dataDiskManager) applyAndRestart(apply func() (datadisk.Candidate, erro
 	return t, err
 }
 
-// runUpdater confirms the release that runs, tells the diary what became of an update,
-// and returns update.ErrRestartRequired when one was installed.
+// runUpdater confirms the running release and records the outcome of the last update in the event
+// log. It returns [update.ErrRestartRequired] when a new release has been installed.
 func (a *Appliance) runUpdater(ctx context.Context) error {
 	if a.updater == nil {
 		return nil
 	}
 	reportCtx, cancel := context.WithCancel(ctx)
 	reportDone := make(chan struct{})
-	go func() { // ends with telling
+	go func() { // ends when reportCtx is done
 		defer close(reportDone)
 		a.reportUpdateOutcome(reportCtx)
 	}()
@@ -165,7 +170,7 @@ func (a *Appliance) runUpdater(ctx context.Context) error {
 	return a.updater.Run(ctx)
 }
 
-// saveUpdateAttempt notes what is about to be tried.
+// saveUpdateAttempt stores which release is about to be tried, and which peers are reachable.
 func (a *Appliance) saveUpdateAttempt(release string, number uint64) error {
 	t := updateAttempt{Release: release, Number: number, At: time.Now(), ReachablePeers: a.reachablePeers()}
 	b, err := json.Marshal(t)
@@ -175,7 +180,7 @@ func (a *Appliance) saveUpdateAttempt(release string, number uint64) error {
 	return atomicfile.WriteWithBackup(filepath.Join(a.cfg.Dir, statedir.InstalledUpdateFile), b)
 }
 
-// reachablePeers are the boxes in reach.
+// reachablePeers returns the peers to which this box is connected.
 func (a *Appliance) reachablePeers() (boxes []ident.BoxID) {
 	for _, l := range a.host.Links() {
 		if l.State != p2p.LinkDown {
@@ -185,7 +190,8 @@ func (a *Appliance) reachablePeers() (boxes []ident.BoxID) {
 	return boxes
 }
 
-// loadUpdateAttempt returns what was tried last, false when the diary knows already.
+// loadUpdateAttempt returns the last update attempt. It returns false if there is none, which is
+// also the case once the outcome is in the event log.
 func (a *Appliance) loadUpdateAttempt() (t updateAttempt, ok bool) {
 	b, err := atomicfile.ReadWithBackup(filepath.Join(a.cfg.Dir, statedir.InstalledUpdateFile), 64<<10)
 	if err == nil {
@@ -197,11 +203,11 @@ func (a *Appliance) loadUpdateAttempt() (t updateAttempt, ok bool) {
 	return t, err == nil
 }
 
-// eventLogRetryDelay is the pause between two tries to write into the diary.
+// eventLogRetryDelay is the delay between attempts to write to the event log.
 const eventLogRetryDelay = 10 * time.Second
 
-// reportUpdateOutcome writes into the diary what became of the last update: it waits until the
-// circle's records can be written.
+// reportUpdateOutcome records the outcome of the last update in the event log. It retries until the
+// circle state can be written or ctx is done.
 func (a *Appliance) reportUpdateOutcome(ctx context.Context) {
 	t, ok := a.loadUpdateAttempt()
 	if !ok {
@@ -209,7 +215,7 @@ func (a *Appliance) reportUpdateOutcome(ctx context.Context) {
 	}
 	for {
 		if a.tryReportUpdateOutcome(ctx, t) {
-			atomicfile.RemoveWithBackup(filepath.Join(a.cfg.Dir, statedir.InstalledUpdateFile)) // what stays is said again, which changes nothing
+			atomicfile.RemoveWithBackup(filepath.Join(a.cfg.Dir, statedir.InstalledUpdateFile)) // if the file remains, the report is repeated, which is harmless
 			return
 		}
 		select {
@@ -220,22 +226,24 @@ func (a *Appliance) reportUpdateOutcome(ctx context.Context) {
 	}
 }
 
+// tryReportUpdateOutcome makes one attempt to release the update lock and record the outcome of t.
+// It returns true if no further attempt is needed.
 func (a *Appliance) tryReportUpdateOutcome(ctx context.Context, t updateAttempt) bool {
 	trial, err := a.updater.OnTrial()
 	info := a.BoxInfo()
 	if err != nil || trial || !info.Claimed {
-		return err == nil && !trial && info.DegradedReason.IsZero() // a fresh box has no diary
+		return err == nil && !trial && info.DegradedReason.IsZero() // an unclaimed box has no event log
 	}
 	settings, err := a.circle.BoxSettings()
-	event := a.updateOutcomeEvent(t, info, err == nil && settings.NoAutoUpdate) // first: nothing is taken again meanwhile
+	event := a.updateOutcomeEvent(t, info, err == nil && settings.NoAutoUpdate) // do this first, so that a failed release is not fetched again meanwhile
 	if err == nil && settings.UpdatingUntil != 0 && a.circle.SetUpdateLock(ctx, time.Time{}) != nil {
 		return false
 	}
 	return a.statusMonitor.LogEvent(ctx, event) == nil
 }
 
-// updateOutcomeEvent is the diary's row of an update. A release that did not do well is tried
-// again after a pause, unless the box is pinned to the one that runs.
+// updateOutcomeEvent returns the event that describes the outcome of an update. A release that
+// failed is tried again after a delay, unless the box is pinned to the running release.
 func (a *Appliance) updateOutcomeEvent(t updateAttempt, info api.BoxInfo, pinned bool) circlestate.Event {
 	key := fmt.Sprintf("%s %d", info.ID, t.Number)
 	if a.updater.Running().Number == t.Number {
@@ -251,16 +259,17 @@ func (a *Appliance) updateOutcomeEvent(t updateAttempt, info api.BoxInfo, pinned
 	return status.UpdateRollbackEvent(fmt.Sprintf("%s %d", key, t.At.UnixMilli()), info.Name, info.House, t.Release, retryDelay)
 }
 
-// The reasons for which a box is not healthy yet.
+// The reasons why a box is not yet healthy after an update.
 var (
 	errNotServing       = errors.New("the pages do not answer")
 	errNotCaughtUp      = errors.New("this box has not caught up")
 	errPeersUnreachable = errors.New("no friend is in reach who was before the update")
 )
 
-// checkHealth says why the box, after an update, is not yet as well as before: it serves,
-// has caught up with what is in reach, and reaches friends again if it did before. One
-// is enough: another may have been switched off meanwhile.
+// checkHealth returns an error if the box does not yet work as well as it did before an update. A
+// healthy box serves its web UI and has caught up with the reachable replicas. If it reached peers
+// before the update, it must reach at least one of them again. One is enough, because others may
+// have been switched off in the meantime.
 func (a *Appliance) checkHealth(ctx context.Context) error {
 	if a.releaseTooOld {
 		return ErrReleaseTooOld
@@ -294,7 +303,8 @@ func (a *Appliance) checkHealth(ctx context.Context) error {
 	return nil
 }
 
-// probeWebServer asks the box's own pages, by their address: not every Linux knows the name localhost.
+// probeWebServer requests /healthz from the box's own web UI. It uses the IP address, because not
+// every Linux system resolves the name localhost.
 func (a *Appliance) probeWebServer(ctx context.Context) error {
 	if a.httpListener == nil {
 		return nil
@@ -303,7 +313,7 @@ func (a *Appliance) probeWebServer(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	resp, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(req) // by no proxy of the machine
+	resp, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(req) // bypasses any proxy that the machine has configured
 	if err != nil {
 		return errNotServing
 	}

@@ -15,8 +15,8 @@ import (
 	"redhen/images/update/selfupdate/updatetest"
 )
 
-// The keeper of a box sends it an update; it restarts into the other slot, confirms
-// that, and the diary says so.
+// The keeper uploads an update. The box restarts into the other slot, confirms the release, and
+// records the update in the event log.
 func TestUpdate_UploadedByKeeper(t *testing.T) {
 	dir, card := t.TempDir(), newBootPartition(t)
 	b := startBoxFromSlot(t, dir, card, layout.SlotA, 10)
@@ -49,8 +49,9 @@ func TestUpdate_UploadedByKeeper(t *testing.T) {
 	b.stop(t)
 }
 
-// A box on an ordinary Linux takes the release of a friend's card, and hands it on whole. Its pages
-// are at one address alone, and the disks of its machine are none of its business.
+// A box that is installed on an ordinary Linux system fetches a release from a peer that runs from
+// an SD card, and offers the complete release to others. Its web UI listens on a single address,
+// and it does not manage the machine's disks.
 func TestUpdate_InstalledBoxFetchesFromCardBox(t *testing.T) {
 	dir, card := t.TempDir(), newBootPartition(t)
 	hen := startBoxFromSlot(t, dir, card, layout.SlotA, 10)

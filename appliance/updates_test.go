@@ -29,7 +29,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// newBootPartition is a folder as the FAT of a card whose slot a works.
+// newBootPartition returns a directory that stands for the FAT partition of an SD card with a
+// working slot A.
 func newBootPartition(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -46,11 +47,11 @@ func newBootPartition(t *testing.T) string {
 	return dir
 }
 
-// startBoxFromSlot runs a box from a slot of a card, as a release.
+// startBoxFromSlot starts a box that runs the given release number from a slot of an SD card.
 func startBoxFromSlot(t *testing.T, dir, card string, s layout.Slot, number uint64, options ...func(*Config)) *testBox {
 	t.Helper()
 	cfg := testConfig(dir)
-	cfg.Logger = slog.New(slog.NewTextHandler(t.Output(), nil)) // shown when the test fails
+	cfg.Logger = slog.New(slog.NewTextHandler(t.Output(), nil)) // shown if the test fails
 	cfg.Update = &update.Config{
 		System:      update.CardSystem{Loader: slot.NewUEFILoader(card, s), BootDir: card, RootDevice: func(layout.Slot) string { return filepath.Join(card, "root") }},
 		Running:     layout.ReleaseInfo{Board: layout.AMD64, Release: "0.1", Number: number, Level: layout.FormatLevel},
@@ -65,12 +66,12 @@ func startBoxFromSlot(t *testing.T, dir, card string, s layout.Slot, number uint
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	b := &testBox{a, cancel, make(chan error, 1)}
-	go func() { b.runResult <- a.Run(ctx) }() // ends with the test
+	go func() { b.runResult <- a.Run(ctx) }() // ends when the test does
 	t.Cleanup(cancel)
 	return b
 }
 
-// simulateTrialBoot does what the boot loader does when it starts slot b on trial.
+// simulateTrialBoot does what the boot loader does when it starts slot B on trial.
 func simulateTrialBoot(t *testing.T, card string) {
 	t.Helper()
 	dir := filepath.Join(card, layout.BootEntriesDir)
@@ -79,7 +80,7 @@ func simulateTrialBoot(t *testing.T, card string) {
 	}
 }
 
-// buildUpdateFile is the update file of a release.
+// buildUpdateFile returns a signed update file for the given release number.
 func buildUpdateFile(t *testing.T, number uint64) []byte {
 	t.Helper()
 	h := bundle.Header{Board: layout.AMD64, Release: "0.2", Number: number, Level: layout.FormatLevel, Cmdlines: bundle.KernelCmdlines{UEFISlotA: "a", UEFISlotB: "b"}}
@@ -94,7 +95,7 @@ func buildUpdateFile(t *testing.T, number uint64) []byte {
 	return b.Bytes()
 }
 
-// waitForRestart waits until a box ends for an update.
+// waitForRestart waits until the box stops in order to restart for an update.
 func (b *testBox) waitForRestart(t *testing.T) {
 	t.Helper()
 	select {
@@ -107,7 +108,7 @@ func (b *testBox) waitForRestart(t *testing.T) {
 	}
 }
 
-// waitForEvent waits until the diary has a line.
+// waitForEvent waits until the event log has an entry that contains want.
 func (b *testBox) waitForEvent(t *testing.T, want string) {
 	t.Helper()
 	deadline := time.Now().Add(testTimeout)
@@ -121,11 +122,11 @@ func (b *testBox) waitForEvent(t *testing.T, want string) {
 		if time.Now().After(deadline) {
 			t.Fatalf("the diary does not say %q: %+v, %v", want, lines, err)
 		}
-		time.Sleep(20 * time.Millisecond) // a real box
+		time.Sleep(20 * time.Millisecond) // the box runs in real time
 	}
 }
 
-// A box that is back on the old slot says so in the diary.
+// A box that has rolled back to its old slot records that in the event log.
 func TestUpdate_RollbackRecordedInEventLog(t *testing.T) {
 	dir, card := t.TempDir(), newBootPartition(t)
 	b := startBoxFromSlot(t, dir, card, layout.SlotA, 10)
@@ -139,8 +140,8 @@ func TestUpdate_RollbackRecordedInEventLog(t *testing.T) {
 	b.stop(t)
 }
 
-// A box that serves its pages and is in no circle is healthy; one that lost a friend
-// who was in reach before the update is not.
+// A box that serves its web UI and is in no circle is healthy. A box that cannot reach the peer
+// that it reached before the update is not.
 func TestCheckHealth_RequiresPreviousPeer(t *testing.T) {
 	b := startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10)
 	if err := b.checkHealth(t.Context()); err != nil {
@@ -152,7 +153,7 @@ func TestCheckHealth_RequiresPreviousPeer(t *testing.T) {
 		if time.Now().After(deadline) {
 			t.Fatalf("a circle of one: %v", err)
 		}
-		time.Sleep(20 * time.Millisecond) // a real box
+		time.Sleep(20 * time.Millisecond) // the box runs in real time
 	}
 	if err := os.WriteFile(filepath.Join(b.cfg.Dir, statedir.InstalledUpdateFile), []byte(`{"release":"0.2","number":11,"links":["12D3KooWfriend"]}`), 0o600); err != nil {
 		t.Fatal(err)
@@ -163,8 +164,8 @@ func TestCheckHealth_RequiresPreviousPeer(t *testing.T) {
 	b.stop(t)
 }
 
-// A keeper makes a gift at a box that runs from a card, from elsewhere in the house; what
-// is no card is not written to, and no page of another site can ask for it.
+// A keeper can create a gift over the local network on a box that runs from an SD card. The box
+// does not write to a target that is not an SD card, and it rejects cross-site requests.
 func TestGiftAPI_AvailableToKeeperOverNetwork(t *testing.T) {
 	b := startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10)
 	b.createCircle(t)
@@ -208,7 +209,8 @@ func TestGiftAPI_AvailableToKeeperOverNetwork(t *testing.T) {
 	b.stop(t)
 }
 
-// joinPreapproved brings a fresh box into the circle of another, in a house of its own.
+// joinPreapproved joins an unclaimed box to the inviter's circle, in a new house. The ticket needs
+// no approval.
 func (b *testBox) joinPreapproved(t *testing.T, inviter *testBox) {
 	t.Helper()
 	ticket, err := inviter.Circle().IssueTicket(pair.TicketOptions{TTL: time.Hour, AutoApprove: true})
@@ -221,7 +223,7 @@ func (b *testBox) joinPreapproved(t *testing.T, inviter *testBox) {
 	}
 }
 
-// waitUntil waits for something of real boxes.
+// waitUntil polls in real time until cond returns true, and fails the test after testTimeout.
 func waitUntil(t *testing.T, what string, cond func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(testTimeout); !cond(); time.Sleep(20 * time.Millisecond) {
@@ -231,9 +233,9 @@ func waitUntil(t *testing.T, what string, cond func() bool) {
 	}
 }
 
-// A release that did well at the box whose keeper sent it goes on to a friend's box by
-// itself: not before the canary's time is over, not where it is pinned, and never while
-// another box is being updated.
+// A release that has run well on the box to which the keeper uploaded it spreads to a peer on its
+// own. The peer does not install it before the canary period is over, and no box updates while
+// another box is updating.
 func TestUpdate_SpreadsToPeer(t *testing.T) {
 	withFastUpdates := func(c *Config) { c.CanaryPeriod, c.UpdatePollInterval = 2*time.Second, 50*time.Millisecond }
 	dir, card := t.TempDir(), newBootPartition(t)
@@ -243,7 +245,7 @@ func TestUpdate_SpreadsToPeer(t *testing.T) {
 	oak := startBoxFromSlot(t, oakDir, oakCard, layout.SlotA, 10, withFastUpdates)
 	oak.joinPreapproved(t, hen)
 	waitUntil(t, "the boxes are linked", func() bool { return len(hen.reachablePeers()) == 1 && len(oak.reachablePeers()) == 1 })
-	// A box has another port after each restart here: it must know where the other one is.
+	// In this test a box gets a new port at each restart, so it must know the other box's address.
 	waitUntil(t, "the first knows where the friend is", func() bool { return len(hen.host.AddrsOf(oak.host.Self())) > 0 })
 
 	if err := oak.circle.SetUpdateLock(t.Context(), time.Now().Add(updateLockTTL)); err != nil {
@@ -281,8 +283,8 @@ func TestUpdate_SpreadsToPeer(t *testing.T) {
 	oak.stop(t)
 }
 
-// Of two boxes that hold the same files, one restarts for its update: the keeper of the
-// other hears that it is not its turn.
+// While one of two boxes with the same files restarts for an update, the other box refuses an
+// update and tells its keeper why.
 func TestUpdate_OnlyOneBoxAtATime(t *testing.T) {
 	hen, oak := startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10), startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10)
 	hen.createCircle(t)
@@ -305,8 +307,8 @@ func TestUpdate_OnlyOneBoxAtATime(t *testing.T) {
 	oak.stop(t)
 }
 
-// A keeper pins and postpones, and has a release come from an address; what is there may be
-// anything.
+// A keeper can pin the release, postpone updates, and install a release from a URL. The URL may
+// serve anything.
 func TestUpdateAPI_PinPostponeAndInstallFromURL(t *testing.T) {
 	b := startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10)
 	b.createCircle(t)
@@ -340,8 +342,8 @@ func TestUpdateAPI_PinPostponeAndInstallFromURL(t *testing.T) {
 	b.waitForRestart(t)
 }
 
-// What the start of the system found wrong with the card is on the page of a fresh box,
-// and in the status of one that is in a circle.
+// Faults of the SD card that the system detected while booting appear on the page of an unclaimed
+// box, and in the status of a box that is in a circle.
 func TestBootFaults_ShownOnPageAndInStatus(t *testing.T) {
 	const sentence = "Something was wrong with the file system of this box. What friends keep is not affected, and what is damaged here is fetched from them."
 	cfg := testConfig(t.TempDir())
@@ -354,7 +356,7 @@ func TestBootFaults_ShownOnPageAndInStatus(t *testing.T) {
 	}
 	ctx, end := context.WithCancel(context.Background())
 	b := &testBox{a, end, make(chan error, 1)}
-	go func() { b.runResult <- a.Run(ctx) }() // ends with the test
+	go func() { b.runResult <- a.Run(ctx) }() // ends when the test does
 	t.Cleanup(end)
 	if _, _, page := b.doRequest(t, "GET", "/", "", nil); !strings.Contains(page, sentence) {
 		t.Errorf("the first page does not say so: %s", page)
@@ -370,7 +372,7 @@ func TestBootFaults_ShownOnPageAndInStatus(t *testing.T) {
 	b.stop(t)
 }
 
-// A box without slots has no door for updates.
+// A box without boot slots has no update endpoint.
 func TestUpdate_NoEndpointWithoutSlots(t *testing.T) {
 	b := startBox(t, t.TempDir())
 	if status, _, text := b.doRequest(t, "PUT", "/update", testPassword, strings.NewReader("x")); status == 200 || strings.Contains(text, "installed") {

@@ -22,31 +22,34 @@ import (
 	"redhen/provision/seed"
 )
 
-// radioPollInterval is how often a box looks for its radio: a driver may come late.
+// radioPollInterval is how often a box looks for its Wi-Fi radio, whose driver may load late.
 const radioPollInterval = 10 * time.Second
 
-// WifiConfig is what a machine has for Wi-Fi. Open is needed.
+// WifiConfig gives access to the Wi-Fi facilities of a machine. OpenRadio is required.
 type WifiConfig struct {
-	// OpenRadio opens the radio, fs.ErrNotExist while there is none.
+	// OpenRadio opens the Wi-Fi radio. It returns fs.ErrNotExist while there is none.
 	OpenRadio func() (r wifi.Radio, iface string, err error)
-	// NewDHCPClient gets and keeps an address on an interface; nil: somebody else does.
+	// NewDHCPClient returns a function that obtains and renews an IP address on an interface. If it
+	// is nil, other software does that.
 	NewDHCPClient func(iface string) func(context.Context) error
-	// WatchUSBSticks shows each USB stick that is plugged in as a folder, until ctx ends; nil: nobody does.
+	// WatchUSBSticks calls onMount with the directory of each USB stick that is plugged in, until
+	// ctx is done. If it is nil, USB sticks are ignored.
 	WatchUSBSticks func(ctx context.Context, onMount func(dir string)) error
-	// NewHotspot makes the network that the box opens itself; nil: it opens none.
+	// NewHotspot creates the setup hotspot, a network that the box opens itself. If it is nil, the
+	// box opens no hotspot.
 	NewHotspot func(c hotspot.Config) wifi.Hotspot
 }
 
-// wifiController is the radio of a box, for its pages and its report.
+// wifiController exposes the Wi-Fi of a box to the web UI and the status report.
 type wifiController struct {
 	*Appliance
-	connManager atomic.Pointer[wifi.Manager] // nil without a radio
+	connManager atomic.Pointer[wifi.Manager] // nil if there is no radio
 	startTime   time.Time
 }
 
 var _ wifiui.WifiController = (*wifiController)(nil)
 
-// runWifi keeps the radio on a network that the box knows, until ctx ends.
+// runWifi keeps the radio connected to a known network until ctx is done.
 func (a *Appliance) runWifi(ctx context.Context) error {
 	if a.wifiControl == nil {
 		return nil
@@ -80,7 +83,7 @@ func (a *wifiController) managerConfig(radio wifi.Radio, iface string) wifi.Conf
 		cfg.RunDHCP = a.cfg.Wifi.NewDHCPClient(iface)
 	}
 	if a.cfg.Wifi.NewHotspot != nil {
-		a.firstBoot.HotspotPassword() // the name is made of it
+		a.firstBoot.HotspotPassword() // generates the password, from which the SSID is derived
 		cfg.Hotspot = a.cfg.Wifi.NewHotspot(hotspot.Config{
 			Iface: iface, SSID: a.firstBoot.Seed().HotspotSSID(), Password: a.hotspotPassword, Country: a.Country, Logger: a.log,
 		})
@@ -88,7 +91,8 @@ func (a *wifiController) managerConfig(radio wifi.Radio, iface string) wifi.Conf
 	return cfg
 }
 
-// Country implements wifiui.WifiController: what was said of the radio, or else of a network.
+// Country implements [wifiui.WifiController]. It returns the country that was set for the radio, or
+// else the country of the first configured network that has one.
 func (a *wifiController) Country() string {
 	s := a.firstBoot.Seed()
 	country := s.Country
@@ -98,7 +102,7 @@ func (a *wifiController) Country() string {
 	return country
 }
 
-// SetCountry implements wifiui.WifiController.
+// SetCountry implements [wifiui.WifiController].
 func (a *wifiController) SetCountry(typed string) (invalid seed.WifiField) {
 	country, invalid := seed.ParseCountry(typed)
 	if invalid == "" {
@@ -107,8 +111,9 @@ func (a *wifiController) SetCountry(typed string) (invalid seed.WifiField) {
 	return invalid
 }
 
-// hotspotPassword is that of the box's own network. Of a fresh box it is open as long as that may
-// be claimed without a code: nobody is known to have the password either.
+// hotspotPassword returns the password of the setup hotspot. The hotspot of an unclaimed box is
+// open for as long as the box can be claimed without a code, because nobody is known to have the
+// password either.
 func (a *wifiController) hotspotPassword() string {
 	if !a.mayHaveKeeper() && time.Since(a.startTime) < a.codelessClaimWindow() {
 		return ""
@@ -116,7 +121,7 @@ func (a *wifiController) hotspotPassword() string {
 	return a.firstBoot.HotspotPassword()
 }
 
-// importWifiFromUSB takes over the networks on each USB stick that is plugged in.
+// importWifiFromUSB imports the Wi-Fi networks from each USB stick that is plugged in.
 func (a *Appliance) importWifiFromUSB(ctx context.Context) error {
 	if a.cfg.Wifi == nil || a.cfg.Wifi.WatchUSBSticks == nil {
 		return nil
@@ -124,8 +129,9 @@ func (a *Appliance) importWifiFromUSB(ctx context.Context) error {
 	return a.cfg.Wifi.WatchUSBSticks(ctx, func(dir string) { a.firstBoot.ImportUSBStick(seed.DirVolume(dir)) })
 }
 
-// showHotspotOnScreen shows how to get onto the network that the box has opened, in place of where
-// its pages are: they are there alone.
+// showHotspotOnScreen changes the screen to show how to join the setup hotspot, if the hotspot is
+// up. These instructions replace the usual address, because the web UI is then reachable only
+// through the hotspot.
 func (a *wifiController) showHotspotOnScreen(tr *i18n.Translator, s *panel.ScreenContent) {
 	state, _ := a.State()
 	if state.HotspotSSID == "" {
@@ -133,7 +139,7 @@ func (a *wifiController) showHotspotOnScreen(tr *i18n.Translator, s *panel.Scree
 	}
 	password := a.hotspotPassword()
 	s.StatusText = hotspotInstructions(tr, state, password)
-	joinPayload := "WIFI:T:WPA;S:" + state.HotspotSSID + ";P:" + password + ";;" // as phones read it; no sign needs quoting
+	joinPayload := "WIFI:T:WPA;S:" + state.HotspotSSID + ";P:" + password + ";;" // the QR format that phones read; no character needs escaping
 	if password == "" {
 		joinPayload = "WIFI:T:nopass;S:" + state.HotspotSSID + ";;"
 	}
@@ -143,7 +149,8 @@ func (a *wifiController) showHotspotOnScreen(tr *i18n.Translator, s *panel.Scree
 	}
 }
 
-// hotspotInstructions says what to do with a box that is on no network, and why it is on none.
+// hotspotInstructions returns the text that explains why a box is on no network and how to join its
+// hotspot.
 func hotspotInstructions(tr *i18n.Translator, s wifi.State, password string) string {
 	text := tr.Translate("screen.setup", "name", s.HotspotSSID, "password", password)
 	if password == "" {
@@ -155,7 +162,7 @@ func hotspotInstructions(tr *i18n.Translator, s wifi.State, password string) str
 	return tr.Translate("wifi.trouble."+string(s.Failure), "name", s.Network) + " " + text
 }
 
-// configuredNetworks are those of the settings, as the radio's keeper has them.
+// configuredNetworks converts the networks in the settings to the type that package wifi uses.
 func configuredNetworks(s seed.Seed) (list []wifi.Network) {
 	for _, w := range s.Wifi {
 		list = append(list, wifi.Network{SSID: w.SSID, Passphrase: string(w.Passphrase), PMK: string(w.PMK), Hidden: w.Hidden, Country: w.Country})
@@ -163,7 +170,8 @@ func configuredNetworks(s seed.Seed) (list []wifi.Network) {
 	return list
 }
 
-// wifiStatus is how it stands with the radio, for the report. With a cable it is not needed.
+// wifiStatus returns the Wi-Fi state for the status report. It returns the zero value if a cable is
+// connected, because Wi-Fi is then not needed.
 func (a *Appliance) wifiStatus() status.Wifi {
 	if a.wifiControl == nil || wifi.HasEthernetLink(a.cfg.MachineFS) {
 		return status.Wifi{}
@@ -172,7 +180,7 @@ func (a *Appliance) wifiStatus() status.Wifi {
 	return status.Wifi{Network: s.Link.SSID, Signal: s.Link.Signal, JoinError: string(s.Failure), FailedNetwork: s.Network}
 }
 
-// State implements wifiui.WifiController.
+// State implements [wifiui.WifiController].
 func (a *wifiController) State() (wifi.State, bool) {
 	k := a.connManager.Load()
 	if k == nil {
@@ -181,7 +189,7 @@ func (a *wifiController) State() (wifi.State, bool) {
 	return k.State(), true
 }
 
-// KnownNetworks implements wifiui.WifiController.
+// KnownNetworks implements [wifiui.WifiController].
 func (a *wifiController) KnownNetworks() (names []string) {
 	for _, w := range a.firstBoot.Seed().Wifi {
 		names = append(names, w.SSID)
@@ -189,7 +197,7 @@ func (a *wifiController) KnownNetworks() (names []string) {
 	return names
 }
 
-// JoinNetwork implements wifiui.WifiController.
+// JoinNetwork implements [wifiui.WifiController].
 func (a *wifiController) JoinNetwork(ssid, password string, hidden bool) (invalid seed.WifiField) {
 	w, invalid := seed.NewWifi(ssid, password, "")
 	if invalid != "" {
@@ -200,10 +208,10 @@ func (a *wifiController) JoinNetwork(ssid, password string, hidden bool) (invali
 	return ""
 }
 
-// ForgetNetwork implements wifiui.WifiController.
+// ForgetNetwork implements [wifiui.WifiController].
 func (a *wifiController) ForgetNetwork(ssid string) { a.firstBoot.ForgetWifi(ssid) }
 
-// IsHotspotRequest implements wifiui.WifiController.
+// IsHotspotRequest implements [wifiui.WifiController].
 func (a *wifiController) IsHotspotRequest(r *http.Request) bool {
 	local, _ := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
 	if local == nil {
@@ -213,11 +221,11 @@ func (a *wifiController) IsHotspotRequest(r *http.Request) bool {
 	return err == nil && at.Addr().Unmap() == netip.MustParseAddr(hotspot.BoxIP)
 }
 
-// withCaptivePortal stands before the doors on the box's own network. Phones look for a page there
-// that they know (captive.apple.com, connectivitycheck.gstatic.com, msftconnecttest.com,
-// detectportal.firefox.com, …); whatever they ask for by another name leads to the box's
-// page, which they then open by themselves. At a box that belongs to somebody, the Wi-Fi
-// can be changed there, and nothing else is reached.
+// withCaptivePortal acts as a captive portal for requests that arrive through the setup hotspot.
+// Phones probe well-known pages there (captive.apple.com, connectivitycheck.gstatic.com,
+// msftconnecttest.com, detectportal.firefox.com, …). Every request for another host is redirected
+// to the box's page, which the phone then opens on its own. On a claimed box, the hotspot gives
+// access only to the Wi-Fi settings.
 func (a *wifiController) withCaptivePortal(next http.Handler, claimed func() bool) http.Handler {
 	if a == nil {
 		return next
@@ -239,13 +247,14 @@ func (a *wifiController) withCaptivePortal(next http.Handler, claimed func() boo
 	})
 }
 
-// redirectUncached leads to another page, this once.
+// redirectUncached sends a temporary redirect that must not be cached.
 func redirectUncached(w http.ResponseWriter, r *http.Request, to string) {
 	w.Header().Set("Cache-Control", "no-store")
 	http.Redirect(w, r, to, http.StatusFound)
 }
 
-// mayHaveKeeper reports whether the box belongs to somebody, or may.
+// mayHaveKeeper reports whether the box has a keeper, or might have one because its circle state is
+// unavailable.
 func (a *Appliance) mayHaveKeeper() bool {
 	return a.circle == nil || a.circle.IsClaimed() || a.circle.IsStateMissing()
 }

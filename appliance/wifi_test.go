@@ -18,13 +18,13 @@ import (
 	"redhen/board/wifi"
 )
 
-// fakeRadio is a radio in a house with one network.
+// fakeRadio is a Wi-Fi radio that sees a single network, named Attic.
 type fakeRadio struct {
-	mu             sync.Mutex // guards what follows
+	mu             sync.Mutex // guards the fields below
 	joinedNetworks chan string
 	connectedSSID  string
 
-	countryUpdates chan string // where it was told to be
+	countryUpdates chan string // receives each country that is set
 }
 
 func (r *fakeRadio) Scan(context.Context) ([]wifi.ScanResult, error) {
@@ -57,8 +57,8 @@ func (r *fakeRadio) SetCountry(country string) error {
 	return nil
 }
 
-// The networks of the card are joined, with a ready-made key as it is, and the trouble
-// with them is told.
+// The box joins the networks that the SD card lists, uses a precomputed key unchanged, and reports
+// no Wi-Fi problem.
 func TestWifi_JoinsNetworkFromCard(t *testing.T) {
 	cfg := testConfig(t.TempDir())
 	cfg.BootDir = t.TempDir()
@@ -92,7 +92,7 @@ func TestWifi_JoinsNetworkFromCard(t *testing.T) {
 		if got != "GB" {
 			t.Errorf("the radio is in %q", got)
 		}
-	default: // it is told before it joins
+	default: // the country is set before the radio joins
 		t.Error("the radio does not hear where it is")
 	}
 	if got := a.wifiStatus(); got.JoinError != "" {
@@ -110,7 +110,7 @@ func TestWifi_JoinsNetworkFromCard(t *testing.T) {
 	}
 }
 
-// The screen of a box without a network says how to get onto the one that it opens.
+// The screen of a box without a network explains how to join the box's setup hotspot.
 func TestHotspotInstructions_ExplainHowToJoin(t *testing.T) {
 	const step = ", and say there what it is to join."
 	for _, c := range []struct {
@@ -127,8 +127,8 @@ func TestHotspotInstructions_ExplainHowToJoin(t *testing.T) {
 	}
 }
 
-// On the network that a box opens itself, all that a phone asks for leads to the box's
-// page; at a box that belongs to somebody, to its Wi-Fi alone. Elsewhere nothing changes.
+// On the setup hotspot, every request of a phone leads to the box's page, or only to the Wi-Fi
+// settings if the box is claimed. Requests from other networks are not affected.
 func TestCaptivePortal_RedirectsHotspotRequests(t *testing.T) {
 	reached := false
 	next := http.HandlerFunc(func(http.ResponseWriter, *http.Request) { reached = true })
@@ -137,7 +137,7 @@ func TestCaptivePortal_RedirectsHotspotRequests(t *testing.T) {
 	for _, c := range []struct {
 		localIP, url string
 		claimed      bool
-		want         string // where to; empty: through the door
+		want         string // the redirect location; empty if the request passes through
 	}{
 		{"192.168.77.1", "http://captive.apple.com/hotspot-detect.html", false, "http://192.168.77.1/"},
 		{"192.168.77.1", "http://connectivitycheck.gstatic.com/generate_204", false, "http://192.168.77.1/"},

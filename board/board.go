@@ -1,7 +1,7 @@
-// Package board tells what a box is made of and how it fares: model, temperature,
-// power, clock, disks. It reads /sys and /proc through an fs.FS, so that every board
-// can be had as a tree in a test. It judges nothing: numbers with units, and whether
-// they are known.
+// Package board reports the hardware of a box and its condition: model, temperature, power supply,
+// clock and disks. It reads /sys and /proc through an fs.FS, so a test can represent any board as a
+// file tree. The package does not judge the readings. It returns numbers with units, and whether
+// each is known.
 package board
 
 import (
@@ -13,22 +13,22 @@ import (
 	"redhen/board/disk"
 )
 
-// Kind is what a board is, as far as it matters to redhen.
+// Kind is the type of board, in as much detail as redhen needs.
 type Kind uint8
 
-// Kinds of boards.
+// The kinds of board.
 const (
 	UnknownKind Kind = iota
-	Pi3              // 3, 3+, and their compute modules
+	Pi3              // 3, 3+ and their compute modules
 	Pi4              // 4, 400, compute module 4
 	Pi5              // 5, 500, compute module 5
 	PiZero2W         // Zero 2 W
 	OtherPi
 	PC
-	VirtualMachine // a virtual machine
+	VirtualMachine
 )
 
-// String returns the name of the constant in lower case.
+// String returns a short lower-case name of the kind, such as "pi4".
 func (k Kind) String() string {
 	return [...]string{"unknown", "pi3", "pi4", "pi5", "pizero2w", "otherpi", "pc", "virtual"}[min(k, VirtualMachine)]
 }
@@ -36,14 +36,14 @@ func (k Kind) String() string {
 // IsPi reports whether the board is a Raspberry Pi.
 func (k Kind) IsPi() bool { return k >= Pi3 && k <= OtherPi }
 
-// Report is a board at one moment.
+// Report is a snapshot of a board's hardware and sensor readings.
 type Report struct {
 	Kind            Kind
 	Model           string // "Raspberry Pi 4 Model B Rev 1.4", "Dell Inc. OptiPlex 3050"
-	Serial          string // of the board; empty when it has none, or none that means anything
+	Serial          string // empty if the board has no serial number or only a placeholder
 	NumCPU          int
-	TotalMemory     int64         // bytes
-	AvailableMemory int64         // bytes that programs can still have
+	TotalMemory     int64         // total RAM, in bytes
+	AvailableMemory int64         // bytes of RAM still available to programs
 	Uptime          time.Duration // since the kernel started
 	Temperature     Temperature
 	Power           Power
@@ -52,53 +52,54 @@ type Report struct {
 	Disks           []disk.Disk
 }
 
-// Temperature is that of the processor.
+// Temperature is the CPU temperature.
 type Temperature struct {
 	Known                bool
-	MilliCelsius         int // thousandths of a degree Celsius
-	CriticalMilliCelsius int // where the kernel switches off, thousandths; 0 when it does not say
+	MilliCelsius         int
+	CriticalMilliCelsius int // at which the kernel shuts down; 0 if not reported
 }
 
-// Power is the supply of a Raspberry Pi. Other boards do not tell.
+// Power is the state of a Raspberry Pi's power supply. Other boards do not report it.
 type Power struct {
 	Known           bool
-	UnderVoltage    bool // under-voltage within the last seconds
-	HadUnderVoltage bool // since the start, as far as the firmware remembers
+	UnderVoltage    bool // within the last few seconds
+	HadUnderVoltage bool // since boot, as far as the firmware remembers
 }
 
-// Throttle is whether the processor is slowed down.
+// Throttle reports whether the CPU is throttled.
 type Throttle struct {
 	Known              bool
-	Throttled          bool // slowed down, for whatever reason
-	WasThrottled       bool // since the start
-	ThermallyThrottled bool // Now, and because of heat
+	Throttled          bool // throttled now, for any reason
+	WasThrottled       bool // throttled at some time since boot
+	ThermallyThrottled bool // throttled now because of heat
 }
 
-// Clock is what the box knows of time while it is off.
+// Clock describes the real-time clock (RTC), which keeps time while the box is off.
 type Clock struct {
-	RTCDriver         string    // name of the clock chip's driver; empty: none, time is lost with the power
-	RTCTime           time.Time // what the chip shows; zero when it cannot be read
+	RTCDriver         string    // name of the RTC's driver; empty if there is no RTC to survive a power cut
+	RTCTime           time.Time // the RTC's reading; zero if it cannot be read
 	Battery           Battery
-	KernelClockSource string // the kernel's clock source, "arch_sys_counter"
+	KernelClockSource string // the kernel's clock source, such as "arch_sys_counter"
 }
 
-// Battery is that of the clock chip of a Raspberry Pi 5. A PC does not tell.
+// Battery is the RTC battery of a Raspberry Pi 5. A PC does not report its battery.
 type Battery struct {
 	Known              bool
-	Microvolts         int64 // volts, in millionths; 0: none is connected
-	ChargingMicrovolts int64 // charging voltage, in millionths; 0: it is not charged
+	Microvolts         int64 // 0 if no battery is connected
+	ChargingMicrovolts int64 // charging voltage; 0 if the battery is not being charged
 }
 
-// KeepsTimeWhileOff reports whether the clock goes on while the box is off. now is the box's time: a chip that
-// shows less was found wrong at the start, so its battery is flat, as in many an old PC.
+// KeepsTimeWhileOff reports whether the RTC keeps running while the box is off. now is the system
+// time. If the RTC is behind now, it was found to be wrong at boot. Its battery is then flat, as in
+// many old PCs.
 func (c Clock) KeepsTimeWhileOff(now time.Time) bool {
 	const maxLag = time.Minute
 	stopped := !c.RTCTime.IsZero() && now.Sub(c.RTCTime) > maxLag
 	return c.RTCDriver != "" && !stopped && (!c.Battery.Known || c.Battery.Microvolts >= 2_000_000)
 }
 
-// Read reads the board from a file system rooted at /. What is missing there is not
-// known; there is no error.
+// Read inspects the board through a file system rooted at /. It never fails: a value whose file is
+// missing is reported as unknown.
 func Read(fsys fs.FS) Report {
 	t := sysReader{fsys}
 	r := Report{
@@ -115,11 +116,11 @@ func Read(fsys fs.FS) Report {
 	return r
 }
 
-// sysReader reads small files.
+// sysReader reads the small text files in /sys and /proc.
 type sysReader struct{ fs.FS }
 
-// readText returns the content without blanks and zero bytes at its ends; empty when the
-// file cannot be read or is not small.
+// readText returns the content of a file without leading and trailing white space and NUL bytes. It
+// returns "" if the file is unreadable or larger than 64 KiB.
 func (t sysReader) readText(name string) string {
 	b, err := fs.ReadFile(t, name)
 	if err != nil || len(b) > 64<<10 {
@@ -128,13 +129,13 @@ func (t sysReader) readText(name string) string {
 	return strings.Trim(string(b), " \t\n\x00")
 }
 
-// readInt returns a decimal number; ok is false when there is none.
+// readInt parses a file as a decimal integer. ok is false if the file does not contain one.
 func (t sysReader) readInt(name string) (n int64, ok bool) {
 	n, err := strconv.ParseInt(t.readText(name), 10, 64)
 	return n, err == nil
 }
 
 func (t sysReader) glob(pattern string) []string {
-	names, _ := fs.Glob(t, pattern) // the patterns are constants
+	names, _ := fs.Glob(t, pattern) // never fails: the patterns are constants
 	return names
 }

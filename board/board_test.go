@@ -18,6 +18,7 @@ const (
 	armClockSource = "arch_sys_counter"
 )
 
+// wantReports returns the expected report for each fixture of package boardtest.
 func wantReports() map[string]board.Report {
 	return map[string]board.Report{
 		"pi3": {
@@ -166,7 +167,7 @@ func TestRead_TemperatureFallsBackToHwmon(t *testing.T) {
 	boardtest.SetFile(m, "sys/class/hwmon/hwmon4/name", "k10temp\n")
 	boardtest.SetFile(m, "sys/class/hwmon/hwmon4/temp1_input", "41500\n")
 	boardtest.SetFile(m, "sys/class/hwmon/hwmon4/temp1_crit", "95000\n")
-	boardtest.SetFile(m, "sys/class/thermal/thermal_zone0/temp", "-274000\n") // a sensor that is not there
+	boardtest.SetFile(m, "sys/class/thermal/thermal_zone0/temp", "-274000\n") // a missing sensor
 	if got, want := board.Read(m).Temperature, (board.Temperature{Known: true, MilliCelsius: 41500, CriticalMilliCelsius: 95000}); got != want {
 		t.Errorf("got %+v", got)
 	}
@@ -181,7 +182,7 @@ func TestRead_DetectsKernelThrottling(t *testing.T) {
 	}
 }
 
-// A tree of nothing, and a tree of nonsense, give a report of nothing.
+// An empty file tree and a tree full of garbage both give a report in which nothing is known.
 func TestRead_ToleratesMissingAndInvalidFiles(t *testing.T) {
 	if diff := cmp.Diff(board.Report{}, board.Read(fstest.MapFS{})); diff != "" {
 		t.Error(diff)

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// readModel asks the device tree (Raspberry Pis) and then the firmware (PCs).
+// readModel returns the board's kind, model name and serial number. It tries the device tree
+// (Raspberry Pi) first, and then the firmware's DMI data (PC).
 func (t sysReader) readModel() (Kind, string, string) {
 	if model := t.readText("proc/device-tree/model"); model != "" {
 		compatible := strings.Split(t.readText("proc/device-tree/compatible"), "\x00")
@@ -32,7 +33,8 @@ func (t sysReader) readModel() (Kind, string, string) {
 	return UnknownKind, "", serial
 }
 
-// kindFromDeviceTree reads the compatible list, the most exact name first.
+// kindFromDeviceTree derives the kind from the device tree's "compatible" list, which has the most
+// specific name first.
 func kindFromDeviceTree(compatible []string) Kind {
 	pi := false
 	for _, c := range compatible {
@@ -57,6 +59,8 @@ func kindFromDeviceTree(compatible []string) Kind {
 	return UnknownKind
 }
 
+// isVirtualMachineModel reports whether the DMI vendor or product name is that of a hypervisor or
+// cloud provider.
 func isVirtualMachineModel(vendor, product string) bool {
 	for _, v := range []string{"QEMU", "VMware", "innotek", "Xen", "Amazon EC2", "Google", "Parallels", "Hetzner"} {
 		if strings.HasPrefix(vendor, v) {
@@ -66,7 +70,8 @@ func isVirtualMachineModel(vendor, product string) bool {
 	return product == "Virtual Machine" || product == "VirtualBox"
 }
 
-// hasHypervisorFlag reports whether an x86 processor says that it is not a real one.
+// hasHypervisorFlag reports whether /proc/cpuinfo has the "hypervisor" flag, which an x86 CPU sets
+// in a virtual machine.
 func (t sysReader) hasHypervisorFlag() bool {
 	for line := range strings.Lines(t.readText("proc/cpuinfo")) {
 		if flags, ok := strings.CutPrefix(line, "flags"); ok {
@@ -76,7 +81,8 @@ func (t sysReader) hasHypervisorFlag() bool {
 	return false
 }
 
-// dropPlaceholder drops what makers write instead of a name or number.
+// dropPlaceholder returns s, or "" if s is one of the placeholders that vendors write instead of a
+// name or serial number.
 func dropPlaceholder(s string) string {
 	lower := strings.ToLower(s)
 	for _, junk := range []string{"to be filled", "default string", "system serial", "system product", "system manufacturer", "not specified", "o.e.m.", "none", "n/a"} {
@@ -90,7 +96,7 @@ func dropPlaceholder(s string) string {
 	return s
 }
 
-// countCPUs counts a list such as "0-3,6".
+// countCPUs returns the number of CPUs in the kernel's list of present CPUs, such as "0-3,6".
 func (t sysReader) countCPUs() (n int) {
 	for r := range strings.SplitSeq(t.readText("sys/devices/system/cpu/present"), ",") {
 		from, to, isRange := strings.Cut(r, "-")
@@ -106,6 +112,7 @@ func (t sysReader) countCPUs() (n int) {
 	return n
 }
 
+// readMemInfo returns a field of /proc/meminfo in bytes, or 0 if the field is missing or invalid.
 func (t sysReader) readMemInfo(field string) int64 {
 	for line := range strings.Lines(t.readText("proc/meminfo")) {
 		f := strings.Fields(line)
@@ -119,13 +126,14 @@ func (t sysReader) readMemInfo(field string) int64 {
 	return 0
 }
 
-// readTemperature prefers the zone that is the processor's; failing that, the hottest.
+// readTemperature reads the CPU's thermal zone if there is one, and otherwise the hottest zone.
+// Without a usable zone it falls back to hwmon.
 func (t sysReader) readTemperature() (best Temperature) {
 	found := false
 	for _, zone := range t.glob("sys/class/thermal/thermal_zone*") {
 		n, ok := t.readInt(zone + "/temp")
 		if !ok || !isPlausibleTemperature(n) {
-			continue // a zone that is switched off gives an error
+			continue // reading a disabled zone fails
 		}
 		kind := t.readText(zone + "/type")
 		cpu := strings.Contains(kind, "cpu") || kind == "x86_pkg_temp"
@@ -153,6 +161,8 @@ func isPlausibleTemperature(milli int64) bool {
 	return milli > -40_000 && milli < 150_000 && milli != 0
 }
 
+// readCriticalTemperature returns the critical trip point of a thermal zone in thousandths of a
+// degree Celsius, or 0 if the zone has none.
 func (t sysReader) readCriticalTemperature(zone string) int {
 	for _, name := range t.glob(zone + "/trip_point_*_type") {
 		if t.readText(name) == "critical" {
@@ -163,15 +173,15 @@ func (t sysReader) readCriticalTemperature(zone string) int {
 	return 0
 }
 
-// Bits of the firmware's word (raspberrypi.com, vcgencmd get_throttled).
+// Bits of the Raspberry Pi firmware's throttling status (raspberrypi.com, vcgencmd get_throttled).
 const (
 	underVoltageBit, freqCappedBit, throttledBit, tempLimitBit             = 1 << 0, 1 << 1, 1 << 2, 1 << 3
 	hadUnderVoltageBit, wasFreqCappedBit, wasThrottledBit, hadTempLimitBit = 1 << 16, 1 << 17, 1 << 18, 1 << 19
 )
 
-// readPower reads the Pi's power monitor (hwmon "rpi_volt"), and the firmware's word
-// where the kernel still shows it: newer ones on a Pi 5 do not, older ones write one
-// warning into their log when it is read.
+// readPower reads the Raspberry Pi's voltage monitor (hwmon "rpi_volt"), and the firmware's
+// get_throttled value if the kernel still exposes it. Newer kernels on a Pi 5 do not expose it.
+// Older kernels log one warning when it is read.
 func (t sysReader) readPower() (p Power, th Throttle) {
 	for _, mon := range t.glob("sys/class/hwmon/hwmon*") {
 		if t.readText(mon+"/name") == "rpi_volt" {
@@ -194,12 +204,13 @@ func (t sysReader) readPower() (p Power, th Throttle) {
 	return p, t.readKernelThrottle()
 }
 
-// readKernelThrottle reads whether the kernel holds a processor back, and an Intel's counter.
+// readKernelThrottle reads the kernel's CPU cooling devices and Intel's throttle counter to find
+// out whether the CPU is throttled.
 func (t sysReader) readKernelThrottle() (th Throttle) {
 	for _, dev := range t.glob("sys/class/thermal/cooling_device*") {
 		kind := t.readText(dev + "/type")
 		if kind != "Processor" && !strings.HasPrefix(kind, "cpufreq") && !strings.HasPrefix(kind, "thermal-cpufreq") {
-			continue // a fan that runs is no trouble
+			continue // a running fan does not throttle the CPU
 		}
 		n, ok := t.readInt(dev + "/cur_state")
 		th.Known = th.Known || ok
@@ -217,7 +228,7 @@ func (t sysReader) readClock() Clock {
 	for _, dev := range t.glob("sys/class/rtc/rtc*") {
 		name := t.readText(dev + "/name")
 		if name == "" || c.RTCDriver != "" && t.readText(dev+"/hctosys") != "1" {
-			continue // of several, the one that sets the time at the start
+			continue // of several RTCs, prefer the one that sets the time at boot
 		}
 		c.RTCDriver, c.RTCTime, c.Battery = name, time.Time{}, Battery{}
 		if n, ok := t.readInt(dev + "/since_epoch"); ok && n > 0 {

@@ -7,19 +7,20 @@ import (
 	"time"
 )
 
-// maxIdlePollInterval is the longest pause of a part that looks after something. It is for what nobody
-// tells of: a time has come, another program has filled the disk.
+// maxIdlePollInterval is the longest pause of a background loop. It covers events that raise no
+// signal, such as a deadline passing or another program filling the disk.
 const maxIdlePollInterval = time.Minute
 
-// activitySignal lets the parts that look after things rest while nothing happens at the box. It is raised when a replica has
-// applied something or is in another phase, the circle is followed, a chunk has come, a branch is opened, or
-// there is news of counts and room. Its methods are safe for concurrent use.
+// activitySignal lets the background loops sleep while nothing happens on the box. It is raised
+// when a replica applies an entry or changes its phase, the circle state is reconciled, a chunk is
+// stored, a branch is opened, or watermarks or capacities change. Its methods are safe for
+// concurrent use.
 type activitySignal struct {
-	epoch   time.Time    // all periods count from here, so that parts wake the box together
-	wakeups atomic.Int64 // so far
+	epoch   time.Time    // all intervals count from here, so that the loops wake the box together
+	wakeups atomic.Int64 // total number of wake-ups so far
 
-	mu     sync.Mutex    // guards raised; no other lock is taken under it
-	raised chan struct{} // nil while nobody has asked
+	mu     sync.Mutex    // guards raised; no other lock is acquired while it is held
+	raised chan struct{} // nil while no goroutine has asked for it
 }
 
 func (s *activitySignal) raise() {
@@ -31,7 +32,8 @@ func (s *activitySignal) raise() {
 	}
 }
 
-// next is closed at the next raise. Taken before a look, it misses nothing that comes during it.
+// next returns a channel that is closed at the next raise. A caller that gets the channel before a
+// check misses no activity during that check.
 func (s *activitySignal) next() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -41,8 +43,9 @@ func (s *activitySignal) next() <-chan struct{} {
 	return s.raised
 }
 
-// poll calls look as a ticker would, until ctx ends. After a look that says it has nothing left to do,
-// it leaves the ticks out until something stirs.
+// poll calls check at the given interval, like a ticker, until ctx ends. After check reports that
+// it has nothing left to do, ticks are skipped until there is activity or [maxIdlePollInterval] has
+// passed.
 func (s *activitySignal) poll(ctx context.Context, interval time.Duration, check func() (again bool)) {
 	for activity := (<-chan struct{})(nil); s.wait(ctx, interval, activity, nil); {
 		if activity = s.next(); check() {
@@ -51,7 +54,8 @@ func (s *activitySignal) poll(ctx context.Context, interval time.Duration, check
 	}
 }
 
-// wait waits for stirred, unless that is nil, and then for the next tick; concurrency ends both. It is false when ctx has ended.
+// wait waits for activity, unless that channel is nil, and then for the next tick. The channel
+// immediate ends both waits. It returns false if ctx has ended.
 func (s *activitySignal) wait(ctx context.Context, interval time.Duration, activity, immediate <-chan struct{}) bool {
 	tick := s.nextTick(interval)
 	if activity != nil {

@@ -7,10 +7,12 @@ import (
 	"time"
 )
 
-// BackgroundPollCount returns how often the parts that look after things have done so.
+// BackgroundPollCount returns how many times the node's background loops have polled.
 func (n *Node) BackgroundPollCount() int64 { return n.activity.wakeups.Load() }
 
-// Rule: looks come when a ticker's would, but only after a stir, also one during a look, while work is left, and once a minute.
+// TestActivity_PollsOnlyWhenNeeded checks that a background loop polls at the times that a ticker
+// would choose, but skips idle ticks. It must poll after a change signal, including one raised
+// during a poll, while it has work left, and otherwise once a minute.
 func TestActivity_PollsOnlyWhenNeeded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, polls := &activitySignal{epoch: time.Now()}, make(chan int, 100)

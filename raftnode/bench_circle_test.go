@@ -8,7 +8,8 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// BenchmarkCircle goes the whole way through three houses, on a network without delay: what is left is the processor's share.
+// BenchmarkCircle measures operations end to end in a circle of three houses. The network has no
+// latency, so the result is the CPU cost.
 func BenchmarkCircle(b *testing.B) {
 	ctx, c := b.Context(), raftnodetest.New(b, raftnodetest.Config{})
 	check := func(b *testing.B, err error) {
@@ -26,7 +27,7 @@ func BenchmarkCircle(b *testing.B) {
 	space, err := a.CreateSpace(ctx, "files")
 	check(b, err)
 	for all := false; !all; time.Sleep(50 * time.Millisecond) {
-		all, _ = c.HasVoters(ctx, space, "a", "b", "c") // none leads at first
+		all, _ = c.HasVoters(ctx, space, "a", "b", "c") // fails until a leader is elected
 	}
 	files := 0
 	put := func(large bool) error {

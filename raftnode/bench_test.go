@@ -20,8 +20,8 @@ import (
 	"redhen/raftnode/storage/raftlog"
 )
 
-// newSpaceWithPendingWrites is a space here with n writes that wait for other houses, each kept
-// in the journal.
+// newSpaceWithPendingWrites returns a space and its local replica. The space has n uncommitted
+// writes, all of them stored in the journal.
 func newSpaceWithPendingWrites(tb testing.TB, n int) (*Space, *replica) {
 	tb.Helper()
 	key, err := ident.NewKey(nil)
@@ -60,7 +60,7 @@ func newSpaceWithPendingWrites(tb testing.TB, n int) (*Space, *replica) {
 	return s, rep
 }
 
-// addPendingWrite accepts and keeps one write.
+// addPendingWrite accepts one write and stores it in the journal without proposing it.
 func addPendingWrite(tb testing.TB, s *Space, i int) *outbox.PendingWrite {
 	tb.Helper()
 	p, err := s.acceptWrite("", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprintf("folder %06d", i), ModTime: 1}, false)
@@ -73,7 +73,8 @@ func addPendingWrite(tb testing.TB, s *Space, i int) *outbox.PendingWrite {
 	return p
 }
 
-// BenchmarkReadWhileWritesWait reads one name while so many writes wait for another house.
+// BenchmarkReadWhileWritesWait looks up one name while a given number of uncommitted writes wait
+// for another house.
 func BenchmarkReadWhileWritesWait(b *testing.B) {
 	for _, n := range []int{10, 1000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
@@ -88,8 +89,8 @@ func BenchmarkReadWhileWritesWait(b *testing.B) {
 	}
 }
 
-// BenchmarkWriteAndReadWhileWritesWait adds one more write before each read, as a
-// program that copies a folder does while the other houses are away.
+// BenchmarkWriteAndReadWhileWritesWait adds one uncommitted write before each read. A client that
+// copies a folder while the other houses are offline behaves like this.
 func BenchmarkWriteAndReadWhileWritesWait(b *testing.B) {
 	s, rep := newSpaceWithPendingWrites(b, 1000)
 	i := 1000
@@ -102,11 +103,11 @@ func BenchmarkWriteAndReadWhileWritesWait(b *testing.B) {
 	}
 }
 
-// BenchmarkReadWhileKeeping reads while another program's writes are synced to the journal.
+// BenchmarkReadWhileKeeping reads while another client's writes are synced to the journal.
 func BenchmarkReadWhileKeeping(b *testing.B) {
 	s, rep := newSpaceWithPendingWrites(b, 1)
 	stop, stopped := make(chan struct{}), make(chan struct{})
-	go func() { // ends with stop
+	go func() { // exits when stop is closed
 		defer close(stopped)
 		for i := 1; ; i++ {
 			select {
@@ -120,7 +121,7 @@ func BenchmarkReadWhileKeeping(b *testing.B) {
 	}()
 	var worst time.Duration
 	for b.Loop() {
-		time.Sleep(time.Millisecond) // a person clicks
+		time.Sleep(time.Millisecond) // the pause between a user's clicks
 		began := time.Now()
 		if _, err := s.readLocal(rep, readRequest{Kind: readStat, Path: "folder 000000"}); err != nil {
 			b.Fatal(err)

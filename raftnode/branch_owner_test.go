@@ -10,7 +10,8 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// createUser makes an account with a space of its own; n tells it from others.
+// createUser creates an account that has a space of its own. The account ID is derived from n,
+// which must be unique.
 func createUser(t *testing.T, ctx context.Context, at *raftnodetest.Box, name string, n int) (ident.AccountID, ident.ShardID) {
 	t.Helper()
 	id, space := ident.AccountID(fmt.Sprintf("%016x", n)), raftnodetest.SpaceID(name)
@@ -25,7 +26,7 @@ func createUser(t *testing.T, ctx context.Context, at *raftnodetest.Box, name st
 	return id, space
 }
 
-// removeUser ends an account. Its space stays.
+// removeUser removes an account. The account's space is not removed.
 func removeUser(t *testing.T, ctx context.Context, at *raftnodetest.Box, id ident.AccountID) {
 	t.Helper()
 	var a circlestate.Account
@@ -38,6 +39,7 @@ func removeUser(t *testing.T, ctx context.Context, at *raftnodetest.Box, id iden
 	mustCommand(t, ctx, at, circlestate.Command{RemoveAccount: &circlestate.RemoveAccount{ID: id, IfVersion: a.Version}})
 }
 
+// mustCommand proposes a command at a box and fails the test unless the command succeeds.
 func mustCommand(t *testing.T, ctx context.Context, at *raftnodetest.Box, c circlestate.Command) {
 	t.Helper()
 	out, err := at.Node.ProposeCommand(ctx, c)
@@ -46,8 +48,9 @@ func mustCommand(t *testing.T, ctx context.Context, at *raftnodetest.Box, c circ
 	}
 }
 
-// Whoever was removed, on either side, what they wrote on a branch comes home with it: into
-// their space where the others have it, and else into one of the keeper who brings it.
+// TestMerge_KeepsFilesOfRemovedUsers checks that files written on a branch are merged back even if
+// either side has removed their owner. The files go into the owner's space if the other side has
+// that space. Otherwise they go into a space owned by the keeper of the merging box.
 func TestMerge_KeepsFilesOfRemovedUsers(t *testing.T) {
 	var zoe ident.AccountID
 	var zoeSpace ident.ShardID

@@ -23,8 +23,8 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// branchMerger brings home what only a retired state has: it is compared with the state of the others, and the difference
-// is offered as writes and commands, until they have all of it.
+// branchMerger merges back the data that only a branch has. It compares the branch with the state
+// of the other boxes, and proposes the difference as writes and commands until they have all of it.
 type branchMerger struct {
 	*nodeCore
 	proposer      *entryProposer
@@ -38,16 +38,17 @@ type branchMerger struct {
 
 const branchMergeInterval = 2 * time.Second
 
-// branch is a state that was retired and is not home yet.
+// branch is a replica state whose history was not continued, and which has not been merged back
+// yet.
 type branch struct {
 	shard     ident.ShardID
 	id        ident.ReplicaID
 	path      string
 	state     *kv.Store
-	nextFetch time.Time // a state to compare with is fetched then, where this box holds none
+	nextFetch time.Time // when to fetch a state for comparison, if this box has no replica
 }
 
-// openAll finds the branches on disk, and those that are kept aside.
+// openAll opens the branches on disk and registers the quarantined ones.
 func (bs *branchMerger) openAll() error {
 	shards := bs.replicaDir.Dir
 	quarantined, err := statedir.Glob(filepath.Join(shards, "*"+statedir.SuffixBranch+statedir.SuffixQuarantined+"*"))
@@ -66,7 +67,8 @@ func (bs *branchMerger) openAll() error {
 	return nil
 }
 
-// open has a branch brought home. One that is damaged is kept aside, as a journal is: what it had may be known to nobody.
+// open opens a branch and queues it for merging. A corrupt branch is quarantined like a corrupt
+// journal, because it may contain data that no other box has.
 func (bs *branchMerger) open(path string) error {
 	shard, id, ok := replicadir.ParseStateFileName(strings.TrimSuffix(filepath.Base(path), statedir.SuffixBranch) + statedir.SuffixDB)
 	if !ok || slices.ContainsFunc(bs.all(), func(b *branch) bool { return b.path == path }) {
@@ -94,7 +96,7 @@ func (bs *branchMerger) open(path string) error {
 	return nil
 }
 
-// recordQuarantined remembers a branch that is kept aside.
+// recordQuarantined records a quarantined branch in the health tracker.
 func (bs *branchMerger) recordQuarantined(path string) {
 	name, _, _ := strings.Cut(filepath.Base(path), statedir.SuffixBranch)
 	if shard, _, ok := replicadir.ParseStateFileName(name + statedir.SuffixDB); ok {
@@ -102,15 +104,15 @@ func (bs *branchMerger) recordQuarantined(path string) {
 	}
 }
 
-// all returns the branches that are not home yet.
+// all returns the branches that have not been merged back yet.
 func (bs *branchMerger) all() []*branch {
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
 	return append([]*branch(nil), bs.pending...)
 }
 
-// run brings home what the branches have. After each round it calls then, while no branch fills a journal; that
-// says whether it has work left.
+// run merges the branches back until ctx ends. After each round it calls afterRound, during which
+// no branch writes to a journal. afterRound reports whether it has work left.
 func (bs *branchMerger) run(ctx context.Context, afterRound func(context.Context) bool) {
 	bs.activity.poll(ctx, branchMergeInterval, func() bool {
 		for _, b := range bs.all() {
@@ -128,11 +130,11 @@ func (bs *branchMerger) run(ctx context.Context, afterRound func(context.Context
 	})
 }
 
-// mergeStep takes one step; it is done when nothing is left to bring and nothing that was
-// brought waits to be decided.
+// mergeStep performs one step of merging a branch back. The branch is done when nothing is left to
+// merge and none of its writes is waiting to be committed.
 func (bs *branchMerger) mergeStep(ctx context.Context, b *branch) (done bool, err error) {
 	rep := bs.replicas.get(b.shard)
-	if rep != nil && (rep.hasDiverged() || rep.currentPhase() == phaseEnding) { // its state may be the branch itself
+	if rep != nil && (rep.hasDiverged() || rep.currentPhase() == phaseEnding) { // the replica's state may be this very branch
 		return false, errDiverged
 	}
 	if b.shard == ident.CircleShard {
@@ -150,7 +152,7 @@ func (bs *branchMerger) mergeStep(ctx context.Context, b *branch) (done bool, er
 	case bs.now().Before(b.nextFetch) || len(bs.spaces.Space(b.shard).outbox.PendingIDs()) > 0:
 		return false, nil
 	}
-	b.nextFetch = bs.now().Add(snapshotMaxAge) // the same copy would be given again
+	b.nextFetch = bs.now().Add(snapshotMaxAge) // an earlier request would get the same snapshot again
 	if err := bs.stateTransfer.fetchPeerState(ctx, b.shard, bs.circle.holders(b.shard), 0); err != nil {
 		return false, err
 	}
@@ -161,8 +163,8 @@ func (bs *branchMerger) mergeStep(ctx context.Context, b *branch) (done bool, er
 	return done, err
 }
 
-// restartLostSpace restarts a lost space of which this box has a branch. The space starts empty, and the
-// next steps fill it from the branch. An empty branch is done: the space stays lost.
+// restartLostSpace restarts a lost space of which this box has a branch. The space starts empty,
+// and the next steps fill it from the branch. An empty branch is done, and the space stays lost.
 func (bs *branchMerger) restartLostSpace(ctx context.Context, b *branch) (done bool, err error) {
 	if index, _ := b.state.Applied(); index == 0 {
 		return true, nil
@@ -183,7 +185,7 @@ func (bs *branchMerger) restartLostSpace(ctx context.Context, b *branch) (done b
 	return false, err
 }
 
-// mergeCircleState brings home what the branch knows of people and spaces.
+// mergeCircleState merges back the users and spaces that only a branch of the circle state has.
 func (bs *branchMerger) mergeCircleState(ctx context.Context, b *branch) (bool, error) {
 	if bs.circle.Partitioned() {
 		return false, ErrPartitioned
@@ -208,8 +210,8 @@ func (bs *branchMerger) mergeCircleState(ctx context.Context, b *branch) (bool, 
 	return len(cs) == 0, nil
 }
 
-// mergeCommand has the circle take over one record. A refusal is for the next round,
-// which sees what is there by then.
+// mergeCommand proposes one command from a branch to the circle. If the command is rejected, the
+// next round tries again with the circle state as it is by then.
 func (bs *branchMerger) mergeCommand(ctx context.Context, c circlestate.Command) error {
 	for _, s := range []*circlestate.SpaceSpec{c.CreateSpace, newSpaceOf(c.PutAccount)} {
 		if s == nil {
@@ -220,7 +222,7 @@ func (bs *branchMerger) mergeCommand(ctx context.Context, c circlestate.Command)
 			first = []placement.Replica{{ID: 1, Box: bs.cfg.Box, Role: placement.Voter}}
 		}
 		if bs.replicas.get(s.Space.ID) != nil && !slices.ContainsFunc(s.Space.InitialReplicas, func(r placement.Replica) bool { return !bs.peers.IsMember(r.Box) }) {
-			first = s.Space.InitialReplicas // its replicas go on under their numbers
+			first = s.Space.InitialReplicas // the existing replicas keep their IDs
 		}
 		s.Replicas = first
 	}
@@ -240,7 +242,7 @@ func newSpaceOf(p *circlestate.PutAccount) *circlestate.SpaceSpec {
 	return p.Space
 }
 
-// removeMerged forgets a branch that is home.
+// removeMerged closes and deletes a branch that has been merged back.
 func (bs *branchMerger) removeMerged(b *branch) {
 	bs.mu.Lock()
 	for i, o := range bs.pending {
@@ -257,14 +259,14 @@ func (bs *branchMerger) removeMerged(b *branch) {
 	bs.log.Info("branch is home", "shard", b.shard)
 }
 
-// visitNeededChunks tells what the branches need.
+// visitNeededChunks calls visit for each chunk that a branch needs.
 func (bs *branchMerger) visitNeededChunks(ctx context.Context, visit func(chunk.Hash)) error {
 	for _, b := range bs.all() {
 		if b.shard == ident.CircleShard {
 			continue
 		}
 		err := bs.contents.walkStateChunks(ctx, b.state, visit)
-		merged := errors.Is(err, kv.ErrClosed) && !slices.Contains(bs.all(), b) // a stop ends a walk, too
+		merged := errors.Is(err, kv.ErrClosed) && !slices.Contains(bs.all(), b) // a shutdown also aborts the walk
 		if err != nil && !merged {
 			return err
 		}

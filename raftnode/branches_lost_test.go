@@ -11,8 +11,9 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// Two houses take over from each other while only one of them has the state of a space. That house
-// then merges into the other, so its branch is the only copy. The space must continue from it.
+// TestMerge_RestoresSpaceThatOnlyTheBranchHas has two houses take over from each other while only
+// one of them has the state of a space. That house then merges into the other, so its branch is the
+// only copy. The space must continue from the branch.
 func TestMerge_RestoresSpaceThatOnlyTheBranchHas(t *testing.T) {
 	for _, tc := range []struct {
 		name        string
@@ -63,8 +64,9 @@ func TestMerge_RestoresSpaceThatOnlyTheBranchHas(t *testing.T) {
 	}
 }
 
-// A house merges before the other house's space has begun a new era without it. Its old replica is
-// then a branch, and will never vote again, although its box is back in the circle.
+// TestMerge_RightAfterTakeoverBeginsAnEra has a house merge before the other house's space has
+// begun a new era without it. The old replica of the merging house is then a branch and will never
+// vote again, although its box is back in the circle.
 func TestMerge_RightAfterTakeoverBeginsAnEra(t *testing.T) {
 	withSpaceFixture(t, "a b", 2, func(f spaceFixture) {
 		a, b := f.circle.Box("a"), f.circle.Box("b")
@@ -74,7 +76,7 @@ func TestMerge_RightAfterTakeoverBeginsAnEra(t *testing.T) {
 		waitUntil(f.T, f.ctx, "a leads", func() bool { return shardStatusAt(f.T, f.ctx, a, f.space).IsLeader })
 		f.put("a", "alone", "2")
 
-		b.Stop() // after a start, the space waits some seconds for a leader
+		b.Stop() // after a restart, the space waits a few seconds for a leader
 		f.must(b.Start())
 		f.must(b.TakeOver(f.ctx, a.Key.BoxID()))
 		waitUntil(f.T, f.ctx, "the planner removes a's replica", func() (removed bool) {

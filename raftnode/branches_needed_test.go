@@ -10,7 +10,8 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// Rule: a branch whose walk a stop has ended is not taken for one that needs nothing.
+// TestBranch_InterruptedChunkWalkReturnsError checks that a branch whose chunk walk was interrupted
+// by shutdown is not mistaken for a branch that needs no chunks.
 func TestBranch_InterruptedChunkWalkReturnsError(t *testing.T) {
 	state, err := kv.Open(filepath.Join(t.TempDir(), "branch"))
 	if err != nil {

@@ -18,14 +18,15 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// withSplitBrain runs a test in a circle of two houses that gave each other up: each has
-// a file of the other's name, and one of its own.
+// withSplitBrain runs a test in a circle of two houses that have each taken over from the other.
+// Each house has written its own version of the file "both", and one file that only it has.
 func withSplitBrain(t *testing.T, test func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID)) {
 	t.Helper()
 	withSplitBrainAfter(t, func(*testing.T, context.Context, *raftnodetest.Circle) {}, test)
 }
 
-// withSplitBrainAfter has something happen while the two are together.
+// withSplitBrainAfter is like [withSplitBrain], but calls before while the two houses are still
+// connected.
 func withSplitBrainAfter(t *testing.T, before func(t *testing.T, ctx context.Context, c *raftnodetest.Circle),
 	test func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID)) {
 	t.Helper()
@@ -51,7 +52,7 @@ func withSplitBrainAfter(t *testing.T, before func(t *testing.T, ctx context.Con
 	})
 }
 
-// branchFilesAt are the branches that wait at a box.
+// branchFilesAt returns the paths of the branch files that a box has yet to merge back.
 func branchFilesAt(t *testing.T, b *raftnodetest.Box) []string {
 	t.Helper()
 	left, err := filepath.Glob(filepath.Join(b.Dir(), "shards", "*.branch"))
@@ -61,7 +62,8 @@ func branchFilesAt(t *testing.T, b *raftnodetest.Box) []string {
 	return left
 }
 
-// waitForMergedBranches waits until all is decided and everywhere, and checks the two branches' files.
+// waitForMergedBranches waits until all writes are committed and replicated and no branch is left.
+// It then checks that every box has the files of both branches.
 func waitForMergedBranches(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 	t.Helper()
 	waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
@@ -83,8 +85,8 @@ func waitForMergedBranches(t *testing.T, ctx context.Context, c *raftnodetest.Ci
 	}
 }
 
-// The power goes while a box gives way, after any of its steps: it goes on with it when
-// it starts again.
+// TestMerge_ResumesAfterPowerCut cuts the power after a given step of a merge. The box must resume
+// the merge when it restarts.
 func TestMerge_ResumesAfterPowerCut(t *testing.T) {
 	stride := 1
 	if !testtier.Long {
@@ -107,7 +109,8 @@ func TestMerge_ResumesAfterPowerCut(t *testing.T) {
 				if err := a.Start(); err != nil {
 					t.Fatal(err)
 				}
-				// All that it accepted is to be read there, before anything else has come.
+				// The box must serve the writes that it accepted before it has received anything
+				// from its peer.
 				mustGet(t, ctx, a, space, "only-a", patternBytes(100_000))
 				waitForMergedBranches(t, ctx, c, space)
 			})
@@ -115,12 +118,13 @@ func TestMerge_ResumesAfterPowerCut(t *testing.T) {
 	}
 }
 
-// Until it is home, a branch's chunks are needed.
+// TestBranch_ProtectsItsChunksFromGC checks that the chunks of a branch count as needed until the
+// branch is merged back.
 func TestBranch_ProtectsItsChunksFromGC(t *testing.T) {
 	withSplitBrain(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a := c.Box("a")
-		// What is only among the older versions comes home with the rest; take a file of
-		// chunks that the journal does not name, for it was removed.
+		// Older versions are merged back with everything else. Use a deleted file, because the
+		// journal does not reference its chunks.
 		mustPut(t, ctx, a, space, "gone", patternBytes(300_000))
 		if _, _, err := a.Remove(ctx, space, "gone"); err != nil {
 			t.Fatal(err)
@@ -149,7 +153,8 @@ func TestBranch_ProtectsItsChunksFromGC(t *testing.T) {
 	})
 }
 
-// What a branch decided about people and spaces comes home, too.
+// TestMerge_CarriesOverCircleState checks that the changes that a branch made to the circle state,
+// such as users and spaces, are merged back too.
 func TestMerge_CarriesOverCircleState(t *testing.T) {
 	withSplitBrain(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a, b := c.Box("a"), c.Box("b")
@@ -176,7 +181,8 @@ func TestMerge_CarriesOverCircleState(t *testing.T) {
 	})
 }
 
-// Nothing is given up before those who go on count this box.
+// TestMerge_RefusedWithoutPlacement checks that a box does not abandon its own history before the
+// other side has assigned it a replica.
 func TestMerge_RefusedWithoutPlacement(t *testing.T) {
 	withSplitBrain(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a, b := c.Box("a"), c.Box("b")
@@ -194,8 +200,9 @@ func TestMerge_RefusedWithoutPlacement(t *testing.T) {
 	})
 }
 
-// Of the box that gives way a state is damaged, known since long or found at that very start. The box starts, and what it
-// decided alone comes home from its log.
+// TestMerge_SucceedsWithCorruptState corrupts a state file of the box that merges. The corruption
+// is found either at an earlier start or at the start that performs the merge. The box must start,
+// and the writes that it committed alone must be merged back from its log.
 func TestMerge_SucceedsWithCorruptState(t *testing.T) {
 	for _, when := range []string{"before", "meanwhile"} {
 		t.Run(when, func(t *testing.T) {
@@ -226,7 +233,7 @@ func TestMerge_SucceedsWithCorruptState(t *testing.T) {
 	}
 }
 
-// corruptStateFile damages the state file of a replica of a box that is down.
+// corruptStateFile overwrites the state file of a replica with garbage. The box must be stopped.
 func corruptStateFile(t *testing.T, b *raftnodetest.Box, shard ident.ShardID) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(b.Dir(), "shards", shard.String()+"-*.db"))
@@ -238,11 +245,13 @@ func corruptStateFile(t *testing.T, b *raftnodetest.Box, shard ident.ShardID) {
 	}
 }
 
-// What a damaged branch had may be known to nobody: a person is told, and no garbage goes before he gives it up.
+// TestBranch_CorruptionIsReportedAndBlocksGC checks that a corrupt branch is reported, because it
+// may hold data that no other box has. Garbage collection must not run until a user discards the
+// branch.
 func TestBranch_CorruptionIsReportedAndBlocksGC(t *testing.T) {
 	withSplitBrain(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a := c.Box("a")
-		time.Sleep(3 * time.Second) // the other side has its space in the new era, to compare with
+		time.Sleep(3 * time.Second) // lets b's space enter the new era, so that a can compare with it
 		if err := c.MergeInto(ctx, "a"); err != nil {
 			t.Fatal(err)
 		}
@@ -252,7 +261,7 @@ func TestBranch_CorruptionIsReportedAndBlocksGC(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		for range 2 { // it is not forgotten
+		for range 2 { // the report survives a restart
 			if err := a.Start(); err != nil {
 				t.Fatal(err)
 			}
@@ -274,16 +283,17 @@ func TestBranch_CorruptionIsReportedAndBlocksGC(t *testing.T) {
 		if left, err := filepath.Glob(filepath.Join(a.Dir(), "shards", "*.damaged-*")); len(left)+len(a.Node.QuarantinedJournals()) > 0 || err != nil {
 			t.Errorf("left: %v, %v", left, err)
 		}
-		waitForMergedBranches(t, ctx, c, space) // all of it was in the journal by then
+		waitForMergedBranches(t, ctx, c, space) // the branch's writes were already in the journal
 	})
 }
 
-// Rule: a state that is damaged beyond what the box can restore is not made good with that of the other side, which a
-// placement may still name: what only this side had would be gone without a word.
+// TestBranch_CorruptStateIsNotFetchedFromOtherSide checks that a box that cannot repair a corrupt
+// state locally does not fetch the state of the other side of a takeover, which a placement may
+// still name. Doing so would silently lose the data that only this side had.
 func TestBranch_CorruptStateIsNotFetchedFromOtherSide(t *testing.T) {
 	withCircle(t, []string{"b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		b, space := c.Box("b"), createSpace(t, ctx, c, 1)
-		a, err := c.AddBox(ctx, "a", "a house") // later: its log does not have the beginning
+		a, err := c.AddBox(ctx, "a", "a house") // joins late, so its log lacks the first entries
 		third, err2 := c.AddBox(ctx, "c", "c house")
 		requireNoErrors(t, err, err2)
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 3)
@@ -293,7 +303,7 @@ func TestBranch_CorruptStateIsNotFetchedFromOtherSide(t *testing.T) {
 		requireNoErrors(t, b.TakeOver(ctx, a.Key.BoxID(), third.Key.BoxID()))
 		waitUntil(t, ctx, "b decides alone", func() bool { return shardStatusAt(t, ctx, b, space).IsLeader })
 		mustPut(t, ctx, b, space, "only-b", []byte("1"))
-		_, _, err = c.Readmit(ctx, "a") // so that b answers it
+		_, _, err = c.Readmit(ctx, "a") // so that b answers a's requests
 		requireNoErrors(t, err, c.DeclareLost(ctx, "b", ""))
 		third.Crash()
 		a.Stop()

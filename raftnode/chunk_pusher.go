@@ -15,50 +15,53 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// When a box is left for another. One cannot tell from here whether it is slow or the line out of this house, so it is
-// held against the best that any has done; leaving it costs no more than the chunks that are half sent.
+// These constants decide when a push switches to another box. The sender cannot tell whether the
+// target or its own uplink is slow, so it compares the target with the best time that any box has
+// achieved. Switching costs only the chunks that are partly sent.
 const (
 	speedSampleBytes     = 8 << 20
-	slowTargetFactor     = 4               // as long as the quickest stretch took,
-	minSlowSampleTime    = 3 * time.Second // and longer than a card stalls
+	slowTargetFactor     = 4               // a box is slow if a sample takes this many times the fastest one
+	minSlowSampleTime    = 3 * time.Second // and also longer than this, which exceeds an SD card stall
 	slowTargetBackoff    = time.Minute
-	targetAffinityPeriod = 5 * time.Second // the next file goes the same way: its windows are open
+	targetAffinityPeriod = 5 * time.Second // the next file goes to the same box, whose flow control windows are open
 	targetCheckInterval  = 250 * time.Millisecond
 )
 
-// errTargetSlow says that a push was ended because another box promises more.
+// errTargetSlow means that a push was canceled because another box is likely to be faster.
 var errTargetSlow = errors.New("the box is slow or silent")
 
-// chunkPusher takes large contents to other boxes, over all spaces, and knows how well each takes them.
+// chunkPusher pushes large contents to other boxes for all spaces, and tracks how fast each box
+// stores them.
 type chunkPusher struct {
 	*nodeCore
 
-	mu            sync.Mutex // guards what follows, and the takers
+	mu            sync.Mutex // guards the fields below and every pushTarget
 	targets       map[ident.BoxID]*pushTarget
-	fastestSample time.Duration // of the stretches since a box was slow; zero: none is complete
+	fastestSample time.Duration // best sample time since a box was last found slow; zero if no sample is complete
 }
 
-// pushTarget is a box that is sent large contents.
+// pushTarget holds the transfer statistics of a box that receives large contents.
 type pushTarget struct {
-	inFlight     map[chunk.Hash]chan struct{} // of short pushes; closed at the end of theirs
+	inFlight     map[chunk.Hash]chan struct{} // chunks of short pushes; each channel is closed when its push ends
 	activePushes int
-	lastPushEnd  time.Time // the last of them
-	sampleStart  time.Time // when the present stretch began
-	sampleBytes  int64     // that it has stored since
-	avoidUntil   time.Time // until when
+	lastPushEnd  time.Time // when the last push ended
+	sampleStart  time.Time // when the current sample began
+	sampleBytes  int64     // sampleBytes that the box has stored in the current sample
+	avoidUntil   time.Time // the box is avoided until this time
 }
 
-// pushRoute is the way of some chunks of a space.
+// pushRoute says where some chunks of a space are sent, and where they are read from.
 type pushRoute struct {
 	space        ident.ShardID
 	target       ident.BoxID
-	alternatives []ident.BoxID // voters that could take them instead
-	fetchers     []ident.BoxID // replicas that fetch them from there
+	alternatives []ident.BoxID // voters that could receive the chunks instead
+	fetchers     []ident.BoxID // replicas that fetch the chunks from the target
 	source       chunksync.ChunkSource
 }
 
-// push is exchange.PushFrom, but that the fetchers fetch each chunk as soon as it has
-// arrived, and that it ends with errTargetSlow when a spare box is the better one.
+// push is like [chunksync.Syncer.PushFrom], with two additions. The fetchers are told to fetch each
+// chunk as soon as it has arrived at the target. The push ends with [errTargetSlow] if one of the
+// alternative boxes is a better target.
 func (c *chunkPusher) push(ctx context.Context, t pushRoute, hs []chunk.Hash) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -71,7 +74,7 @@ func (c *chunkPusher) push(ctx context.Context, t pushRoute, hs []chunk.Hash) er
 		sendHint(h)
 	}))
 	pushes.Go(func() error { return c.chunkSync.PushFrom(pushCtx, t.target, own, t.source) })
-	pushes.Go(func() error { // what another push sends is not sent twice; but only the box's word to this one counts
+	pushes.Go(func() error { // chunks of another push are not sent twice, but the box must confirm them to this push
 		for _, ended := range waits {
 			select {
 			case <-ended:
@@ -88,8 +91,9 @@ func (c *chunkPusher) push(ctx context.Context, t pushRoute, hs []chunk.Hash) er
 	return err
 }
 
-// beginPush notes a push until done is called. It parts the chunks into its own and those that
-// short pushes have under way, for whose ends it returns channels.
+// beginPush registers a push until done is called. It splits the chunks into those that this push
+// must send and those that short pushes already have in flight. The returned channels are closed
+// when those other pushes end.
 func (c *chunkPusher) beginPush(box ident.BoxID, hs []chunk.Hash) (own, others []chunk.Hash, waits []chan struct{}, done func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -105,7 +109,7 @@ func (c *chunkPusher) beginPush(box ident.BoxID, hs []chunk.Hash) (own, others [
 		}
 	}
 	var registered []chunk.Hash
-	if len(hs) <= prePushBatchSize { // nobody should wait for a film
+	if len(hs) <= prePushBatchSize { // no push should have to wait for a large one, such as a video
 		registered = own
 	}
 	for _, h := range registered {
@@ -122,7 +126,7 @@ func (c *chunkPusher) beginPush(box ident.BoxID, hs []chunk.Hash) (own, others [
 	}
 }
 
-// targetFor returns what is known of a box. c.mu is held.
+// targetFor returns the statistics of a box, and creates them if needed. The caller must hold c.mu.
 func (c *chunkPusher) targetFor(box ident.BoxID) *pushTarget {
 	if c.targets[box] == nil {
 		c.targets[box] = &pushTarget{inFlight: map[chunk.Hash]chan struct{}{}}
@@ -130,7 +134,7 @@ func (c *chunkPusher) targetFor(box ident.BoxID) *pushTarget {
 	return c.targets[box]
 }
 
-// recordStored counts bytes that a box has confirmed.
+// recordStored counts n bytes that a box has confirmed as stored.
 func (c *chunkPusher) recordStored(box ident.BoxID, n int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -141,7 +145,7 @@ func (c *chunkPusher) recordStored(box ident.BoxID, n int64) {
 	}
 }
 
-// cancelIfSlow ends a push when its box does badly and a spare one does not.
+// cancelIfSlow cancels a push when its target is slow or unreachable and an alternative box is not.
 func (c *chunkPusher) cancelIfSlow(ctx context.Context, t pushRoute, cancel context.CancelCauseFunc) {
 	for len(t.alternatives) > 0 && sleepCtx(ctx, targetCheckInterval) {
 		if !c.isResponsive(t.target) && slices.ContainsFunc(t.alternatives, c.isResponsive) {
@@ -150,7 +154,7 @@ func (c *chunkPusher) cancelIfSlow(ctx context.Context, t pushRoute, cancel cont
 	}
 }
 
-// isResponsive reports whether a box is there, and has not been slow of late.
+// isResponsive reports whether a box is online, is not overdue, and has not been slow recently.
 func (c *chunkPusher) isResponsive(box ident.BoxID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -161,7 +165,8 @@ func (c *chunkPusher) isResponsive(box ident.BoxID) bool {
 	return !time.Now().Before(to.avoidUntil) && c.peers.IsOnline(box) && !c.peers.IsOverdue(box)
 }
 
-// rankTargets puts first the boxes that are fit, and of them those that are being sent something.
+// rankTargets orders boxes by preference: responsive boxes that are in use, then the other
+// responsive boxes, then the rest.
 func (c *chunkPusher) rankTargets(boxes []ident.BoxID) []ident.BoxID {
 	var inUse, responsive, rest []ident.BoxID
 	for _, box := range boxes {

@@ -15,7 +15,8 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// chainFixture is three houses whose lines carry uplinkBytesPerSecond; mill is nearer to oak than hill is.
+// chainFixture is a circle of three houses whose uplinks are limited to [uplinkBytesPerSecond]. Box
+// "oak" writes, and "mill" has a lower latency to it than "hill" has.
 type chainFixture struct {
 	*testing.T
 	ctx                        context.Context
@@ -37,12 +38,12 @@ func withChainFixture(t *testing.T, fn func(w chainFixture)) {
 		for _, b := range c.AllBoxes() {
 			c.Mesh.SetUploadRate(b.Key.BoxID(), uplinkBytesPerSecond)
 		}
-		time.Sleep(10 * time.Second) // beats tell how far everybody is
+		time.Sleep(10 * time.Second) // lets heartbeats measure the round-trip times
 		fn(w)
 	})
 }
 
-// chunksSentBy returns how many chunks' worth a box has sent.
+// chunksSentBy returns the stream traffic that a box has sent, in units of the chunk size.
 func (w chainFixture) chunksSentBy(from *raftnodetest.Box) (chunks float64) {
 	for _, to := range w.circle.AllBoxes() {
 		chunks += float64(w.circle.Mesh.Traffic(from.Key.BoxID(), to.Key.BoxID()).StreamBytes) / chunk.MaxSize
@@ -74,13 +75,13 @@ func TestChunkPush_PipelinesThirdCopy(t *testing.T) {
 
 func TestChunkPush_BypassesFailingTarget(t *testing.T) {
 	for name, tt := range map[string]struct {
-		afterChunks int // chunks
+		afterChunks int // chunks stored at mill before the fault
 		injectFault func(chainFixture)
 		maxDelay    time.Duration
 	}{
 		"silent": {2, func(w chainFixture) { w.circle.Mesh.SetFailureDetectionDelay(time.Hour); w.nearBox.Crash() }, 8 * time.Second},
 		"slow": {9, func(w chainFixture) {
-			w.circle.Mesh.SetLink(w.writerBox.Key.BoxID(), w.nearBox.Key.BoxID(), transport.LinkConfig{Latency: 5 * time.Second}) // a stream carries a chunk in that time
+			w.circle.Mesh.SetLink(w.writerBox.Key.BoxID(), w.nearBox.Key.BoxID(), transport.LinkConfig{Latency: 5 * time.Second}) // a stream carries one chunk in that time
 		}, 14 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -103,7 +104,9 @@ func TestChunkPush_BypassesFailingTarget(t *testing.T) {
 	}
 }
 
-// What a third house fetches before the name has come stays within its room, and is promised to nobody.
+// TestPrefetch_RespectsFreeSpaceAndTakesNoLease checks the chunks that a third house prefetches
+// before the write is committed. They must fit into that house's free space, and they must be
+// neither leased nor counted as needed.
 func TestPrefetch_RespectsFreeSpaceAndTakesNoLease(t *testing.T) {
 	withChainFixture(t, func(w chainFixture) {
 		w.farBox.SetFreeSpace(2*chunk.MaxSize + 1000)

@@ -14,18 +14,19 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// circleReader answers questions about the circle from the directory here. It changes nothing.
+// circleReader answers queries about the circle from the local circle state. It never modifies that
+// state.
 type circleReader struct {
 	*nodeCore
 
 	mu       sync.Mutex
-	changeCh chan struct{} // closed and renewed when the directory has changed
+	changeCh chan struct{} // closed and replaced when the circle state changes
 }
 
-// ErrNoCircle says that this box belongs to no circle yet.
+// ErrNoCircle is returned if this box does not belong to a circle yet.
 var ErrNoCircle = errors.New("this box is in no circle yet")
 
-// ViewCircleState is Node.ViewCircleState.
+// ViewCircleState implements [Node.ViewCircleState].
 func (c *circleReader) ViewCircleState(fn func(circlestate.View) error) error {
 	rep := c.replicas.get(ident.CircleShard)
 	if rep == nil {
@@ -40,10 +41,10 @@ func (c *circleReader) ViewCircleState(fn func(circlestate.View) error) error {
 	})
 }
 
-// waitAppliedPollInterval is the pause between two looks of Recall.
+// waitAppliedPollInterval is how often WaitApplied checks the applied index.
 const waitAppliedPollInterval = 50 * time.Millisecond
 
-// WaitApplied is Node.WaitApplied.
+// WaitApplied implements [Node.WaitApplied].
 func (c *circleReader) WaitApplied(ctx context.Context) error {
 	rep := c.replicas.get(ident.CircleShard)
 	if rep == nil || rep.salvagedState != nil {
@@ -67,14 +68,14 @@ func (c *circleReader) WaitApplied(ctx context.Context) error {
 	}
 }
 
-// CircleChanged is Node.CircleChanged.
+// CircleChanged implements [Node.CircleChanged].
 func (c *circleReader) CircleChanged() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.changeCh
 }
 
-// notifyChanged wakes those who wait for news.
+// notifyChanged wakes the goroutines that wait for a change of the circle state.
 func (c *circleReader) notifyChanged() {
 	c.activity.raise()
 	c.mu.Lock()
@@ -83,7 +84,8 @@ func (c *circleReader) notifyChanged() {
 	c.changeCh = make(chan struct{})
 }
 
-// placement returns where the replicas of a shard should be; false without a circle, too.
+// placement returns where the replicas of a shard should be. It returns false if there is no
+// placement or no circle.
 func (c *circleReader) placement(shard ident.ShardID) (p circlestate.Placement, ok bool) {
 	_ = c.ViewCircleState(func(v circlestate.View) error {
 		p, ok = v.Placement(shard)
@@ -92,20 +94,20 @@ func (c *circleReader) placement(shard ident.ShardID) (p circlestate.Placement, 
 	return p, ok
 }
 
-// placedEra is the era of a shard as far as the circle's records here tell.
+// placedEra returns the era of a shard according to the local circle state.
 func (c *circleReader) placedEra(shard ident.ShardID) uint64 {
 	p, _ := c.placement(shard)
 	return p.Era
 }
 
-// isPlacedHere reports whether this box is to hold a shard.
+// isPlacedHere reports whether the placement assigns a replica of the shard to this box.
 func (c *circleReader) isPlacedHere(shard ident.ShardID) bool {
 	p, _ := c.placement(shard)
 	return p.ReplicaIDAt(c.cfg.Box) != 0
 }
 
-// holders returns the boxes that hold a replica by the placement, this one not
-// among them, sorted.
+// holders returns the other boxes that hold a replica of the shard according to the placement,
+// sorted.
 func (c *circleReader) holders(shard ident.ShardID) []ident.BoxID {
 	var boxes []ident.BoxID
 	p, _ := c.placement(shard)
@@ -118,8 +120,8 @@ func (c *circleReader) holders(shard ident.ShardID) []ident.BoxID {
 	return boxes
 }
 
-// boxesToAsk lists the boxes to ask about a shard; all of them about the circle's,
-// which may be the one that is damaged here.
+// boxesToAsk returns the boxes to ask about a shard. For the circle shard it returns all other
+// boxes, because the local circle state may be the one that is corrupt.
 func (c *circleReader) boxesToAsk(shard ident.ShardID) []ident.BoxID {
 	if shard == ident.CircleShard {
 		return c.peers.OtherMembers()
@@ -127,12 +129,12 @@ func (c *circleReader) boxesToAsk(shard ident.ShardID) []ident.BoxID {
 	return c.holders(shard)
 }
 
-// hasDeparted reports whether the records here say that a box is in the circle no more.
+// hasDeparted reports whether the local circle state says that a box is no longer in the circle.
 func (c *circleReader) hasDeparted(box ident.BoxID) (out bool) {
 	if rep := c.replicas.get(ident.CircleShard); rep == nil || rep.salvagedState != nil {
 		return false
 	}
-	_ = c.ViewCircleState(func(v circlestate.View) error { // without records nobody is
+	_ = c.ViewCircleState(func(v circlestate.View) error { // without a circle state, no box counts as departed
 		_, known := v.Roster().Box(box)
 		out = known && !v.Roster().IsActive(box)
 		return nil
@@ -140,8 +142,8 @@ func (c *circleReader) hasDeparted(box ident.BoxID) (out bool) {
 	return out
 }
 
-// fetchSources lists the boxes to fetch from: those that are known to have it, then
-// everybody who holds the shard.
+// fetchSources returns the boxes to fetch from: first the given ones, which are known to have the
+// data, and then all holders of the shard.
 func (c *circleReader) fetchSources(shard ident.ShardID, first []ident.BoxID) []ident.BoxID {
 	var from []ident.BoxID
 	for _, b := range append(slices.Clone(first), c.holders(shard)...) {
@@ -152,7 +154,8 @@ func (c *circleReader) fetchSources(shard ident.ShardID, first []ident.BoxID) []
 	return from
 }
 
-// IsSoleHolder reports whether it is known that no other box of the circle holds a space, by its placement or by a membership.
+// IsSoleHolder reports whether it is certain that no other box of the circle holds a space, either
+// by the placement or by the membership m.
 func (c *circleReader) IsSoleHolder(shard ident.ShardID, m confstate.Membership) (alone bool) {
 	if rep := c.replicas.get(ident.CircleShard); rep == nil || rep.salvagedState != nil {
 		return false
@@ -166,16 +169,17 @@ func (c *circleReader) IsSoleHolder(shard ident.ShardID, m confstate.Membership)
 	return alone && err == nil
 }
 
-// mayFetchState reports whether a box may fetch a shard's state: to hold it, or to compare it
-// with a branch that it brings home. It may read the shard from here anyway.
+// mayFetchState reports whether a box may fetch a shard's state, either to hold a replica or to
+// compare the state with a branch that it is merging back. Such a box may read the shard from here
+// anyway.
 func (c *circleReader) mayFetchState(rep *replica, box ident.BoxID) bool {
 	return rep.Shard == ident.CircleShard || slices.Contains(c.allOtherBoxes(), box) || rep.Members().ReplicaOnBox(box) != 0
 }
 
-// allOtherBoxes returns the other boxes of the circle, by all that this box knows.
+// allOtherBoxes returns the other boxes of the circle, from both the peer list and the roster.
 func (c *circleReader) allOtherBoxes() []ident.BoxID {
 	boxes := c.peers.OtherMembers()
-	_ = c.ViewCircleState(func(v circlestate.View) error { // without a circle there are none
+	_ = c.ViewCircleState(func(v circlestate.View) error { // without a circle, the roster adds nothing
 		for _, b := range v.Roster().Members() {
 			if b.ID != c.cfg.Box && !slices.Contains(boxes, b.ID) {
 				boxes = append(boxes, b.ID)
@@ -186,18 +190,19 @@ func (c *circleReader) allOtherBoxes() []ident.BoxID {
 	return boxes
 }
 
-// isSpacePurged reports whether the circle has removed a space for good.
+// isSpacePurged reports whether the circle has deleted a space permanently.
 func (c *circleReader) isSpacePurged(shard ident.ShardID) (removed bool) {
-	_ = c.ViewCircleState(func(v circlestate.View) error { // without a circle none was
+	_ = c.ViewCircleState(func(v circlestate.View) error { // without a circle, no space was deleted
 		removed = v.IsSpacePurged(shard)
 		return nil
 	})
 	return removed
 }
 
-// ownerOf returns the owner of a space; for the circle's records, the keeper. Empty: nobody.
+// ownerOf returns the owner of a space. For the circle shard it returns the keeper of this box. The
+// result is empty if there is no owner.
 func (c *circleReader) ownerOf(ctx context.Context, shard ident.ShardID) (owner ident.AccountID, err error) {
-	ctx, cancel := context.WithTimeout(ctx, proposeTimeout) // the replica for which Recall waits may be replaced
+	ctx, cancel := context.WithTimeout(ctx, proposeTimeout) // the replica that WaitApplied waits for may be replaced
 	defer cancel()
 	if err := c.WaitApplied(ctx); err != nil {
 		return "", err
@@ -213,9 +218,10 @@ func (c *circleReader) ownerOf(ctx context.Context, shard ident.ShardID) (owner 
 	return owner, err
 }
 
-// isKeeperSpace reports whether a space is that of the keeper of this box: it goes first.
+// isKeeperSpace reports whether a space belongs to the keeper of this box. Such a space has
+// priority.
 func (c *circleReader) isKeeperSpace(id ident.ShardID) (own bool) {
-	_ = c.ViewCircleState(func(v circlestate.View) error { // without a directory nothing is known
+	_ = c.ViewCircleState(func(v circlestate.View) error { // without a circle state, the owner is unknown
 		box, _ := v.Roster().Box(c.cfg.Box)
 		space, ok := v.Space(id)
 		own = ok && box.Keeper != "" && space.Owner == box.Keeper
@@ -224,9 +230,9 @@ func (c *circleReader) isKeeperSpace(id ident.ShardID) (own bool) {
 	return own
 }
 
-// houseName is the name of this box's house, for the names of files kept beside others.
+// houseName returns the name of this box's house, which is used in the names of conflict copies.
 func (c *circleReader) houseName() (name string) {
-	_ = c.ViewCircleState(func(v circlestate.View) error { // without a circle there is none
+	_ = c.ViewCircleState(func(v circlestate.View) error { // without a circle, there is no house name
 		r := v.Roster()
 		if r == nil {
 			return nil
@@ -242,10 +248,10 @@ func (c *circleReader) houseName() (name string) {
 	return name
 }
 
-// OtherMembers is for disk.Circle.
+// OtherMembers returns the other boxes. It implements [replicadir.CircleInfo].
 func (c *circleReader) OtherMembers() []ident.BoxID { return c.peers.OtherMembers() }
 
-// Partitioned is Node.Partitioned.
+// Partitioned implements [Node.Partitioned].
 func (c *circleReader) Partitioned() bool {
 	rep := c.replicas.get(ident.CircleShard)
 	return rep != nil && (rep.isRemovedFromMembership() || rep.isPartitioned() || rep.isLogLost())

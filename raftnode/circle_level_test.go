@@ -18,7 +18,7 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// spaceFixture is one space of a circle under test.
+// spaceFixture is a test circle with one space. Its methods identify boxes by name.
 type spaceFixture struct {
 	*testing.T
 	ctx    context.Context
@@ -26,7 +26,8 @@ type spaceFixture struct {
 	space  ident.ShardID
 }
 
-// withSpaceFixture runs fn with a space that the first boxes hold, so many of them.
+// withSpaceFixture runs fn in a circle of the boxes whose names are listed in boxes, separated by
+// spaces. The circle has one space with the given number of copies, which the first boxes hold.
 func withSpaceFixture(t *testing.T, boxes string, copies int, fn func(spaceFixture)) {
 	withCircle(t, strings.Fields(boxes), func(t *testing.T, _ context.Context, c *raftnodetest.Circle) {
 		ctx, end := context.WithTimeout(t.Context(), time.Hour)
@@ -52,7 +53,8 @@ func (f spaceFixture) must(err error) {
 	}
 }
 
-// upgradeToLevel2 updates all boxes and waits for the switch.
+// upgradeToLevel2 upgrades all running boxes to format level 2 and waits until the space uses that
+// level at each of them.
 func (f spaceFixture) upgradeToLevel2() {
 	f.Helper()
 	f.must(f.circle.RaiseLevel(f.ctx, 2))
@@ -80,7 +82,8 @@ func (f spaceFixture) writeOp(box string, op catalog.Op) catalog.Status {
 	return out.Status
 }
 
-// conditionalPutOp is an edit of what a box sees now, under that condition.
+// conditionalPutOp returns an operation that overwrites a file only if the file still has the
+// version that the box sees at this moment.
 func (f spaceFixture) conditionalPutOp(box, path, text string) catalog.Op {
 	f.Helper()
 	op, err := f.circle.Box(box).PreparePut(f.ctx, f.space, path, []byte(text))
@@ -89,11 +92,13 @@ func (f spaceFixture) conditionalPutOp(box, path, text string) catalog.Op {
 	return op
 }
 
+// isolate partitions a box from all others and waits long enough for every box to notice.
 func (f spaceFixture) isolate(box string) {
 	f.circle.Mesh.Partition([]ident.BoxID{f.circle.Box(box).Key.BoxID()})
 	time.Sleep(20 * time.Second)
 }
 
+// healAndSync heals the network and waits until all writes are resolved and all replicas are equal.
 func (f spaceFixture) healAndSync() {
 	f.Helper()
 	f.circle.Mesh.Heal()
@@ -101,7 +106,7 @@ func (f spaceFixture) healAndSync() {
 	waitUntilOK(f.T, f.ctx, "the same", func() (bool, error) { return f.circle.StatesEqual(f.space) })
 }
 
-// checkContents compares what the files at the top say, whatever they are called.
+// checkContents checks the sorted contents of the files in the root folder, ignoring their names.
 func (f spaceFixture) checkContents(box string, want ...string) {
 	f.Helper()
 	list, err := f.spaceAt(box).List(f.ctx, "", "", 100)
@@ -170,7 +175,9 @@ func TestEarlyAck_PartitionedWriteStaysVisible(t *testing.T) {
 	}
 }
 
-// The write reaches the leader and is refused there; its box hears nothing any more, and says yes.
+// TestEarlyAck_OverridesUndeliveredRejection has the leader reject a write. The box that proposed
+// the write never receives the rejection and acknowledges the write before commit. The write must
+// end up in the folder and not in the trash.
 func TestEarlyAck_OverridesUndeliveredRejection(t *testing.T) {
 	withSpaceFixture(t, "a b c", 3, func(f spaceFixture) {
 		f.upgradeToLevel2()
@@ -179,7 +186,7 @@ func TestEarlyAck_OverridesUndeliveredRejection(t *testing.T) {
 			deaf = "b"
 		}
 		f.put(deaf, "f", "first")
-		f.must(f.spaceAt(leader).Barrier(f.ctx)) // the rival must replace "first", which may not be applied there yet
+		f.must(f.spaceAt(leader).Barrier(f.ctx)) // the conflicting write must replace "first", which the leader may not have applied yet
 		op := f.conditionalPutOp(deaf, "f", "yes")
 		from, to := f.circle.Box(leader).Key.BoxID(), f.circle.Box(deaf).Key.BoxID()
 		f.circle.Mesh.SetLink(from, to, transport.LinkConfig{Latency: 20 * time.Second})
@@ -211,7 +218,9 @@ func TestLevel_OldJournalCommitsAfterUpgrade(t *testing.T) {
 	})
 }
 
-// Each of two houses goes on alone, and one rises. When it gives way, the other's space stays as an old box reads it.
+// TestLevel_NewerBranchMergesIntoLevel1 has two houses take over from each other, after which one
+// of them upgrades to level 2. When the upgraded house merges into the other, the space must stay
+// in the format that the level 1 box reads.
 func TestLevel_NewerBranchMergesIntoLevel1(t *testing.T) {
 	withSpaceFixture(t, "a b", 2, func(f spaceFixture) {
 		a, b := f.circle.Box("a"), f.circle.Box("b")
@@ -259,7 +268,7 @@ func TestClock_LocksAndTrashSurviveSkew(t *testing.T) {
 			lock("before", 0)
 			f.circle.Box("a").SetClockOffset(clockOffset)
 			lock("meanwhile", clockOffset)
-			for i := range 40 { // a comes to lead, too
+			for i := range 40 { // also makes a the leader
 				f.put("a", "busy", fmt.Sprint(i))
 			}
 			want(2, catalog.Locked)
@@ -275,7 +284,8 @@ func TestClock_LocksAndTrashSurviveSkew(t *testing.T) {
 	}
 }
 
-// A box that is on for a moment every day, and at which nobody writes.
+// TestTrash_ExpiresWithoutWrites checks that a file leaves the trash after 30 days on a box that
+// runs only briefly each day and receives no writes.
 func TestTrash_ExpiresWithoutWrites(t *testing.T) {
 	withSpaceFixture(t, "a", 1, func(f spaceFixture) {
 		f.upgradeToLevel2()
@@ -293,7 +303,8 @@ func TestTrash_ExpiresWithoutWrites(t *testing.T) {
 	})
 }
 
-// Box b holds no copy, and asks a.
+// TestLevel_QueriesWorkAtBothLevels queries both box a, which holds the replica, and box b, which
+// forwards its queries to a.
 func TestLevel_QueriesWorkAtBothLevels(t *testing.T) {
 	withSpaceFixture(t, "a b", 1, func(f spaceFixture) {
 		f.writeOp("a", mkdirOp("d"))
@@ -362,7 +373,8 @@ func TestLevel_OldDigestCoversUncommittedWrites(t *testing.T) {
 	})
 }
 
-// c was off for days, has caught up, and is cut off.
+// TestRecord_LaterWriteWinsAfterDowntime checks that the later of two record writes wins. The later
+// write is made at box c, which was off for days, has caught up, and is then partitioned.
 func TestRecord_LaterWriteWinsAfterDowntime(t *testing.T) {
 	withSpaceFixture(t, "a b c", 3, func(f spaceFixture) {
 		record := func(box, text string) {
@@ -402,7 +414,8 @@ func TestRecord_LaterWriteWinsAfterDowntime(t *testing.T) {
 	})
 }
 
-// Whether it hears of the switch before or after its write is refused.
+// TestEarlyAck_HoldsAtNonHolderThatMissedUpgrade varies the timing so that the box learns of the
+// upgrade either before or after its write is rejected.
 func TestEarlyAck_HoldsAtNonHolderThatMissedUpgrade(t *testing.T) {
 	for i := range 12 {
 		withSpaceFixture(t, "a b c", 1, func(f spaceFixture) {
@@ -423,13 +436,15 @@ func TestEarlyAck_HoldsAtNonHolderThatMissedUpgrade(t *testing.T) {
 	}
 }
 
-// A journal forgets lazily. What it had must not come back after a power cut once its bytes have been cleared away.
+// TestJournal_NoReplayAfterChunksArePurged checks that a resolved write does not reappear after a
+// power cut once its chunks have been deleted. This could happen because the journal removes
+// resolved writes lazily.
 func TestJournal_NoReplayAfterChunksArePurged(t *testing.T) {
 	withSpaceFixture(t, "a b", 2, func(f spaceFixture) {
 		a := f.circle.Box("a")
 		a.SetFreeSpace(1 << 30)
 		f.upgradeToLevel2()
-		for n := range 6 { // a cut leaves any part of what was not synced
+		for n := range 6 { // a power cut keeps a random part of the unsynced data
 			f.isolate("a")
 			f.put("a", "junk", contentForOp(n, true))
 			f.healAndSync()
@@ -446,10 +461,12 @@ func TestJournal_NoReplayAfterChunksArePurged(t *testing.T) {
 	})
 }
 
-// A space counts a box that was given up for a while longer. An old one would stop at what is written meanwhile.
+// TestRemovedBox_ReceivesNoMoreEntries checks that no entries are sent to a box that was removed
+// from the circle, although the space's membership still lists it for a while. A level 1 box would
+// stop at the entries written in the meantime.
 func TestRemovedBox_ReceivesNoMoreEntries(t *testing.T) {
 	withSpaceFixture(t, "a b c", 3, func(f spaceFixture) {
-		for range 5 { // so that a leads
+		for range 5 { // makes a the leader
 			f.put("a", "before", "x")
 		}
 		f.must(errors.Join(f.circle.Box("a").AnnounceLevel(f.ctx, 2), f.circle.Box("b").AnnounceLevel(f.ctx, 2)))

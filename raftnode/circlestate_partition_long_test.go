@@ -13,7 +13,8 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// The power goes while a box comes home, after any of its steps: it comes home all the same, with what it alone is left to know.
+// TestRejoin_ResumesAfterPowerCut cuts the power after a given step of a rejoin. The box must still
+// rejoin, and must bring back the changes to the circle state that only it still has.
 func TestRejoin_ResumesAfterPowerCut(t *testing.T) {
 	stride := 1
 	if !testtier.Long {
@@ -25,18 +26,18 @@ func TestRejoin_ResumesAfterPowerCut(t *testing.T) {
 			withCircleConfig(t, cfg, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 				waitForVoterCount(t, ctx, c, ident.CircleShard, 3)
 				a, b, late := c.Box("a"), c.Box("b"), c.Box("c")
-				late.Crash() // what the others decide meanwhile, and forget in their logs, it does not hear of
+				late.Crash() // c misses what the others commit and compact in the meantime
 				space, err := a.CreateSpace(ctx, "made-at-a")
 				if err != nil {
 					t.Fatal(err)
 				}
-				ctx = t.Context()            // longer than others have
-				time.Sleep(11 * time.Minute) // nobody needs the old snapshots any more
+				ctx = t.Context()            // this test needs more than the usual timeout
+				time.Sleep(11 * time.Minute) // lets the old snapshots expire
 				for range 60 {
 					setRefusedAccounts(t, ctx, a)
 				}
 				time.Sleep(10 * time.Second)
-				for i := range 60 { // the log begins a new file, and forgets on the disk, too
+				for i := range 60 { // starts a new log segment, so that compaction frees the old one
 					mustPut(t, ctx, a, space, fmt.Sprint(i), patternBytes(15_000))
 				}
 				if err := b.Destroy(); err != nil {

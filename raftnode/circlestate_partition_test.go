@@ -12,8 +12,9 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// withEarlySplitBrain runs a test in two houses that a alone decides for, while b has a copy of the circle's records and no
-// vote. The line is cut, b's keeper gives a up, and both go on: each makes a space with a file. Then the line is back.
+// withEarlySplitBrain runs a test in a new circle of two houses, in which box a is the only voter
+// and box b is a learner of the circle state. The link is cut and b takes over. Each box then
+// creates a space with one file. The link is restored before the test runs.
 func withEarlySplitBrain(t *testing.T, test func(t *testing.T, ctx context.Context, c *raftnodetest.Circle)) {
 	withCircleConfig(t, raftnodetest.Config{SecondVoterDelay: 5 * time.Minute}, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		a, b := c.Box("a"), c.Box("b")
@@ -29,7 +30,7 @@ func withEarlySplitBrain(t *testing.T, test func(t *testing.T, ctx context.Conte
 		if err := b.TakeOver(ctx, a.Key.BoxID()); err != nil {
 			t.Fatal(err)
 		}
-		for range 20 { // a decides about more than b
+		for range 20 { // a commits more entries than b
 			setRefusedAccounts(t, ctx, a)
 		}
 		for _, one := range []*raftnodetest.Box{a, b} {
@@ -45,7 +46,8 @@ func withEarlySplitBrain(t *testing.T, test func(t *testing.T, ctx context.Conte
 	})
 }
 
-// hasSpaceNamed reports whether a box's records of the circle are there, and have a space of that name, if one is given.
+// hasSpaceNamed reports whether a box can read its circle state and, unless name is empty, whether
+// that state has a space with that name.
 func hasSpaceNamed(t *testing.T, b *raftnodetest.Box, name string) (known bool) {
 	t.Helper()
 	err := b.Node.ViewCircleState(func(v circlestate.View) error {
@@ -56,7 +58,8 @@ func hasSpaceNamed(t *testing.T, b *raftnodetest.Box, name string) (known bool) 
 	return err == nil && known
 }
 
-// waitForMergedCircleState waits until both boxes know of all that either decided, and checks that their records are equal.
+// waitForMergedCircleState waits until both boxes have equal circle states that contain the changes
+// of both sides. It then checks that both files are readable at both boxes.
 func waitForMergedCircleState(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 	t.Helper()
 	waitUntil(t, ctx, "all records are home", func() bool {
@@ -73,7 +76,8 @@ func waitForMergedCircleState(t *testing.T, ctx context.Context, c *raftnodetest
 	}
 }
 
-// Whoever could decide all the time goes on for both: the other one, which had to be told to, comes home to it.
+// TestRejoin_RefusedForSoleVoter checks that the box that never lost its quorum continues the
+// history for both. The box that needed a takeover must merge into it.
 func TestRejoin_RefusedForSoleVoter(t *testing.T) {
 	withEarlySplitBrain(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		if err := c.Rejoin(ctx, "a"); !errors.Is(err, raftnode.ErrSoleVoter) {
@@ -86,10 +90,11 @@ func TestRejoin_RefusedForSoleVoter(t *testing.T) {
 	})
 }
 
-// Unless it lost its log: then it comes home to the other one, with all that its records have.
+// TestRejoin_AllowedForSoleVoterWithoutLog checks the exception for a sole voter that has lost its
+// log. That box rejoins the other one and brings back everything in its circle state.
 func TestRejoin_AllowedForSoleVoterWithoutLog(t *testing.T) {
 	withEarlySplitBrain(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
-		time.Sleep(10 * time.Second) // its state is on the disk
+		time.Sleep(10 * time.Second) // lets the state be flushed to disk
 		a, b := c.Box("a"), c.Box("b")
 		restartWithoutLog(t, a)
 		if !a.Node.Partitioned() || a.Node.HasQuorumWithout(b.Key.BoxID()) {

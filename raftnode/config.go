@@ -15,36 +15,39 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// Config says what a Node stands on. All fields but the last group are needed.
+// Config configures a [Node]. The fields in the first group are required, and all others are
+// optional.
 type Config struct {
 	Box     ident.BoxID
-	Dir     string // state directory; shards/ and journal/ below it are the Node's
+	Dir     string // state directory; the Node owns its shards/ and journal/ subdirectories
 	RaftLog *raftlog.Log
 	Chunks  *chunk.Store
 	Net     transport.Network
 	Logger  *slog.Logger
 
-	FS            vfs.FS        // where the journals are; nil: the operating system's
-	FallbackPeers []ident.BoxID // boxes to ask when the directory here is damaged
-	// CircleRemains is what the box has of a circle, by recovery.InspectStateDir and by all else that its caller knows.
+	FS            vfs.FS        // file system for the journals; nil means the operating system's
+	FallbackPeers []ident.BoxID // boxes to ask if the local circle state is corrupt
+	// CircleRemains says which traces of a circle exist on the box, according to
+	// [recovery.InspectStateDir] and anything else that the caller knows.
 	CircleRemains recovery.DiskState
-	// SalvageLog reads what can be read of a raft log that was damaged and set aside; see raftlog.Salvage. nil: nothing.
+	// SalvageLog returns the readable entries of a corrupt Raft log that was quarantined; see
+	// [raftlog.Salvage]. If it is nil, there are no such entries.
 	SalvageLog           func() (raftlog.EntriesByShard, error)
-	Now                  func() time.Time // with a monotonic reading, by which catalogs age; nil: time.Now
-	TickInterval         time.Duration    // raft's tick; 0: 250 ms
-	SecondVoterDelay     time.Duration    // unbroken contact before one voter becomes two; 0: 10 minutes
-	RetainedLogEntries   uint64           // entries kept behind the durable state for boxes that lag; 0: 512
-	CompactionThreshold  uint64           // a shard's log is cut when so many more stand in it; 0: 2048
-	ScrubInterval        time.Duration    // everything is read again so often; 0: 30 days
-	GCInterval           time.Duration    // garbage is looked for so often; 0: 6 hours
-	GCGracePeriod        time.Duration    // running time for which nothing must need a chunk; 0: 7 days
-	EndedSpaceRetention  time.Duration    // running time after which an ended space is removed for good; 0: 30 days
-	KeeperReserveDivisor int64            // one byte in so many of the disk is its keeper's alone; 0: none
-	NoticeHourLength     time.Duration    // running time that counts as an hour of a refusal's notice; 0: an hour
-	NameIndexThreshold   int64            // names that a search reads before its space gets a file of them; 0: 30,000
+	Now                  func() time.Time // must include a monotonic reading, by which catalogs age; default time.Now
+	TickInterval         time.Duration    // Raft tick; default 250 ms
+	SecondVoterDelay     time.Duration    // uninterrupted contact before going from one voter to two; default 10 minutes
+	RetainedLogEntries   uint64           // entries kept before the durable state for lagging boxes; default 512
+	CompactionThreshold  uint64           // additional entries that trigger compaction of a shard's log; default 2048
+	ScrubInterval        time.Duration    // how often all data is verified; default 30 days
+	GCInterval           time.Duration    // how often garbage is collected; default 6 hours
+	GCGracePeriod        time.Duration    // uptime for which a chunk must be unreferenced; default 7 days
+	EndedSpaceRetention  time.Duration    // uptime after which an ended space is deleted permanently; default 30 days
+	KeeperReserveDivisor int64            // 1/n of the disk is reserved for the keeper; 0 reserves nothing
+	NoticeHourLength     time.Duration    // uptime that counts as one hour of a notice period; default one hour
+	NameIndexThreshold   int64            // names that a search must scan before the space gets a name index; default 30,000
 }
 
-// What stands for the zero values of Config.
+// Defaults for the zero values of [Config].
 const (
 	DefaultTickInterval        = 250 * time.Millisecond
 	DefaultSecondVoterDelay    = 10 * time.Minute

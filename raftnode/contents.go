@@ -13,7 +13,8 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// contentStore says which chunks the content of a file has, whether they are here, and brings them.
+// contentStore lists the chunks of a file's content, checks whether they are stored locally, and
+// fetches them.
 type contentStore struct {
 	*nodeCore
 }
@@ -27,14 +28,16 @@ func (cs *contentStore) hasAllChunks(hs []chunk.Hash) bool {
 	return true
 }
 
-// hasContent reports whether a content is here.
+// hasContent reports whether all chunks of a content are stored locally. It may read an index chunk
+// from another box to find out.
 func (cs *contentStore) hasContent(c *manifest.Content) bool {
 	var hs []chunk.Hash
 	err := cs.walkChunks(cs.lifetime, c, func(h chunk.Hash) { hs = append(hs, h) })
 	return err == nil && cs.hasAllChunks(hs)
 }
 
-// isFullyLocal reports whether all chunks of a content are here.
+// isFullyLocal reports whether all chunks of a content are stored locally, without asking other
+// boxes.
 func (cs *contentStore) isFullyLocal(ctx context.Context, c manifest.Content) bool {
 	for h, err := range manifest.Walk(ctx, c, cs.getLocalChunk) {
 		if err != nil || !cs.cfg.Chunks.Has(h) {
@@ -44,17 +47,19 @@ func (cs *contentStore) isFullyLocal(ctx context.Context, c manifest.Content) bo
 	return true
 }
 
-// lacksFreeSpaceFor reports whether a content is not here, and no more of it fits.
+// lacksFreeSpaceFor reports whether a content is not fully stored here and there is no free space
+// for more of it.
 func (cs *contentStore) lacksFreeSpaceFor(space ident.ShardID, c manifest.Content) bool {
 	return cs.quotas.remaining(space).Shortfall(min(c.Size, chunk.MaxSize)) > 0 && !(cs.hasAllChunks(c.Chunks) && cs.hasContent(&c))
 }
 
-// getLocalChunk reads a chunk of this box.
+// getLocalChunk reads a chunk from the local store.
 func (cs *contentStore) getLocalChunk(_ context.Context, h chunk.Hash) ([]byte, error) {
 	return cs.cfg.Chunks.Get(h)
 }
 
-// getIndexChunk reads a chunk that lists others. A full disk may have had no room for it: then another box has it.
+// getIndexChunk reads an index chunk, which lists other chunks. If the local disk was too full to
+// store it, it is read from another box.
 func (cs *contentStore) getIndexChunk(ctx context.Context, h chunk.Hash) ([]byte, error) {
 	b, err := cs.cfg.Chunks.Get(h)
 	if !errors.Is(err, chunk.ErrMissing) {
@@ -63,7 +68,7 @@ func (cs *contentStore) getIndexChunk(ctx context.Context, h chunk.Hash) ([]byte
 	return cs.chunkSync.Get(ctx, slices.DeleteFunc(cs.peers.OtherMembers(), func(box ident.BoxID) bool { return !cs.circle.canCallLevel2(box) }), h)
 }
 
-// walkChunks tells each chunk of a content.
+// walkChunks calls visit for each chunk of a content.
 func (cs *contentStore) walkChunks(ctx context.Context, c *manifest.Content, visit func(chunk.Hash)) error {
 	if c == nil || len(c.Chunks) == 0 {
 		return nil
@@ -77,8 +82,9 @@ func (cs *contentStore) walkChunks(ctx context.Context, c *manifest.Content, vis
 	return ctx.Err()
 }
 
+// walkStateChunks calls visit for each chunk that the catalog in state refers to.
 func (cs *contentStore) walkStateChunks(ctx context.Context, state *kv.Store, visit func(chunk.Hash)) error {
-	var indexed []manifest.Content // walked later: a look at the state should be short
+	var indexed []manifest.Content // walked afterwards, to keep the read transaction short
 	err := state.View(func(rd kv.Reader) error {
 		for c := range (catalog.View{Reader: rd}).Contents() {
 			if ctx.Err() != nil {
@@ -105,7 +111,7 @@ func (cs *contentStore) walkStateChunks(ctx context.Context, state *kv.Store, vi
 	return nil
 }
 
-// fetchMissing fetches the chunks of a space that are not here.
+// fetchMissing fetches those of the given chunks of a space that are not stored locally.
 func (cs *contentStore) fetchMissing(ctx context.Context, space ident.ShardID, from []ident.BoxID, hs []chunk.Hash) error {
 	missing := slices.DeleteFunc(slices.Clone(hs), cs.cfg.Chunks.Has)
 	if len(missing) == 0 {

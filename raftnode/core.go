@@ -23,13 +23,13 @@ import (
 	"redhen/raftnode/replica/replicadir"
 )
 
-// nodeCore is what every part of a Node stands on.
+// nodeCore holds the dependencies that all components of a [Node] share. Each component embeds it.
 type nodeCore struct {
 	interruptions interruptionCounter
 
 	cfg        Config
 	log        *slog.Logger
-	bootID     uint64 // drawn at every start
+	bootID     uint64 // random, new at every startup
 	circleFSM  circlestate.StateMachine
 	replicaDir *replicadir.Folder
 	recovery   recovery.Recoverer
@@ -43,35 +43,36 @@ type nodeCore struct {
 	pusher     *chunkPusher
 	quotas     *quotaEnforcer
 	health     *healthTracker
-	loopQueue  *workQueue // the loop's
+	loopQueue  *workQueue // work for the Raft loop
 	hooks      eventHooks
 	activity   activitySignal
 
 	tasks          sync.WaitGroup
-	lifetime       context.Context // tasks end with it, and it with Run
+	lifetime       context.Context // canceled when Run ends, which stops all tasks
 	cancelLifetime context.CancelFunc
-	started        chan struct{} // closed when Run begins
+	started        chan struct{} // closed when Run starts
 }
 
-// eventHooks is how a part tells those above it of something. Node.wire says who listens.
+// eventHooks holds the callbacks through which a component notifies higher-level components.
+// [Node.wireComponents] sets them.
 type eventHooks struct {
-	// On the loop.
+	// The following hooks are called on the Raft loop.
 	onHeartbeat      func()
-	reconcile        func()                                                           // a replica came or went: the placements are to be followed now
-	onStateCorrupt   func(*replica)                                                   // its state is
-	onLogLost        func(*raftGroup)                                                 // its log ends before what it promised
-	onNeedsRepair    func(*replica)                                                   // it was opened without a state or a log
-	onDiverged       func(g *raftGroup, from ident.BoxID, term, atLeast uint64)       // its state is not that of its leader
-	onReplicaIDClash func(ident.ShardID, circlestate.Placement, confstate.Membership) // the two give one number to two boxes
+	reconcile        func()                                                           // a replica started or ended: apply the placements now
+	onStateCorrupt   func(*replica)                                                   // the replica's state is corrupt
+	onLogLost        func(*raftGroup)                                                 // the log ends before an entry that the replica acknowledged
+	onNeedsRepair    func(*replica)                                                   // the replica was opened without a state or without a log
+	onDiverged       func(g *raftGroup, from ident.BoxID, term, atLeast uint64)       // the state differs from the leader's
+	onReplicaIDClash func(ident.ShardID, circlestate.Placement, confstate.Membership) // placement and membership give one replica ID to two boxes
 
-	// From anywhere.
-	onCircleChanged     func() // follow, soon
+	// The following hooks may be called from any goroutine.
+	onCircleChanged     func() // schedules a call of reconcile
 	onApplied           func(*replica, entry.Result)
-	onLevelUpgraded     func(ident.ShardID, catalog.View)    // to level 2
-	onWritesDropped     func(ident.ShardID, []catalog.Write) // raft takes them out of the log
+	onLevelUpgraded     func(ident.ShardID, catalog.View)    // a space has finished its upgrade to format level 2
+	onWritesDropped     func(ident.ShardID, []catalog.Write) // Raft is removing these writes from the log
 	onSlowSearch        func(ident.ShardID)
 	requestReclaim      func()
-	isFreeSpaceReserved func() bool // what is free was just made so for a write
+	isFreeSpaceReserved func() bool // reports whether the free space was just reclaimed for a write
 }
 
 func newNodeCore(cfg Config) (b *nodeCore, err error) {
@@ -105,25 +106,27 @@ func newNodeCore(cfg Config) (b *nodeCore, err error) {
 
 func (b *nodeCore) now() time.Time { return b.cfg.Now() }
 
-// spawn runs a task that ends with the Node's life; Run waits for it.
+// spawn runs task in a goroutine, with a context that ends when the Node stops. [Node.Run] waits
+// for the task.
 func (b *nodeCore) spawn(task func(context.Context)) {
 	b.tasks.Go(func() { task(b.lifetime) })
 }
 
-// replicaSet is those that this box holds, one of a shard at most. The loop changes it, and anybody reads.
+// replicaSet holds the replicas on this box, at most one per shard. Only the Raft loop modifies it.
+// Any goroutine may read it.
 type replicaSet struct {
 	mu      sync.Mutex
 	byShard map[ident.ShardID]*replica
 }
 
-// get returns nil where there is none.
+// get returns the replica of a shard, or nil if there is none.
 func (r *replicaSet) get(shard ident.ShardID) *replica {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.byShard[shard]
 }
 
-// all returns a map of the caller's own.
+// all returns a copy of the map, which the caller may modify.
 func (r *replicaSet) all() map[ident.ShardID]*replica {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -14,12 +14,14 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// Rule: a start does not read a large state, and what has rotted in it heals all the same: when the start comes upon it,
-// or a reader, before a chunk may go, and else soon. After a power cut its second copy goes on from the log.
+// TestLargeState_IsVerifiedLazily checks that a large state is not read in full at startup, and
+// that corruption in it is still repaired. The repair happens when the startup or a reader hits the
+// corruption, before any chunk may be collected, or otherwise within minutes. After a power cut,
+// the backup copy must catch up from the log.
 func TestLargeState_IsVerifiedLazily(t *testing.T) {
 	withCorruptionFixture(t, raftnodetest.Config{RetainedLogEntries: 1, CompactionThreshold: 16}, 1, func(r *corruptionFixture) {
 		r.compactLogOnDisk()
-		r.runScrub() // the next is a month away
+		r.runScrub() // the next scrub is then a month away
 		r.box.Stop()
 		state := r.statePath(r.space)
 		r.must(raftnodetest.PopulateState(state, 18_000))
@@ -66,7 +68,8 @@ func TestLargeState_IsVerifiedLazily(t *testing.T) {
 	})
 }
 
-// checkBackupCatchesUp cuts the power while a second copy lags, and wants that very file to catch up.
+// checkBackupCatchesUp crashes the box while a backup copy lags behind its state file. It checks
+// that the same file catches up instead of being rewritten.
 func (r *corruptionFixture) checkBackupCatchesUp(backupPath string) {
 	r.changeBothStates(1)
 	r.changeBothStates(1)

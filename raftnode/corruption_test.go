@@ -20,7 +20,8 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// corruptionFixture is a box whose disk goes bad, and the files that it should have.
+// corruptionFixture is a circle with one box whose files a test corrupts. It tracks the user files
+// that the box should have.
 type corruptionFixture struct {
 	*testing.T
 	ctx          context.Context
@@ -31,7 +32,7 @@ type corruptionFixture struct {
 	notesWritten int
 }
 
-// shortLogConfig has logs that do not reach far back.
+// shortLogConfig makes the boxes compact their logs and collect garbage early.
 var shortLogConfig = raftnodetest.Config{RetainedLogEntries: 1, CompactionThreshold: 4, GCInterval: 10 * time.Second, GCGracePeriod: 10 * time.Second}
 
 func withCorruptionFixture(t *testing.T, cfg raftnodetest.Config, houses int, fn func(*corruptionFixture)) {
@@ -63,7 +64,8 @@ func (r *corruptionFixture) putNextNote() {
 	r.put(fmt.Sprintf("n%d", r.notesWritten), noteContent(r.notesWritten))
 }
 
-// changeBothStates changes both states so often, and waits until that is in their files.
+// changeBothStates changes both the space and the circle state n times, and waits until the changes
+// are flushed to the state files.
 func (r *corruptionFixture) changeBothStates(n int) {
 	r.Helper()
 	for range n {
@@ -92,13 +94,13 @@ func (r *corruptionFixture) readFile(path string) []byte {
 	return b
 }
 
-// rewriteFile changes a file in its place.
+// rewriteFile overwrites a file in place with the result of applying fn to its content.
 func (r *corruptionFixture) rewriteFile(path string, fn func([]byte) []byte) {
 	r.Helper()
 	r.must(os.WriteFile(path, fn(r.readFile(path)), 0o600))
 }
 
-// corruptText changes so many bytes wherever a text stands in a file.
+// corruptText overwrites the first n bytes of every occurrence of text in a file.
 func (r *corruptionFixture) corruptText(path string, text []byte, n int) {
 	r.Helper()
 	r.rewriteFile(path, func(b []byte) []byte {
@@ -109,7 +111,8 @@ func (r *corruptionFixture) corruptText(path string, text []byte, n int) {
 	})
 }
 
-// corruptionsFor are what happens to a file; old is what it had earlier.
+// corruptionsFor returns functions that each corrupt the file at path in a different way, keyed by
+// name. The parameter old is an earlier content of the file.
 func (r *corruptionFixture) corruptionsFor(path string, old []byte) map[string]func() {
 	every := func(from, to int) func() {
 		return func() {
@@ -136,7 +139,7 @@ func (r *corruptionFixture) corruptionNames() []string {
 	return slices.Sorted(maps.Keys(r.corruptionsFor("", nil)))
 }
 
-// stateHashes tells both states from all others.
+// stateHashes returns the hashes of the circle state and of the space's state.
 func (r *corruptionFixture) stateHashes() (both [2][32]byte) {
 	r.Helper()
 	for i, shard := range []ident.ShardID{ident.CircleShard, r.space} {
@@ -147,7 +150,8 @@ func (r *corruptionFixture) stateHashes() (both [2][32]byte) {
 	return both
 }
 
-// checkServesAllFiles wants the keeper known and every file read at the first try, and no other.
+// checkServesAllFiles checks that the keeper's account exists, that every expected file is readable
+// at the first attempt, and that no other file is listed.
 func (r *corruptionFixture) checkServesAllFiles() {
 	r.Helper()
 	r.must(r.box.Node.ViewCircleState(func(v circlestate.View) error {
@@ -166,7 +170,8 @@ func (r *corruptionFixture) checkServesAllFiles() {
 	}
 }
 
-// checkFullyRepaired wants the very states of before, and no word of trouble or loss.
+// checkFullyRepaired checks that the states have the given hashes, that all files are served, and
+// that the status reports no error or loss.
 func (r *corruptionFixture) checkFullyRepaired(want [2][32]byte) {
 	r.Helper()
 	if r.stateHashes() != want {
@@ -189,7 +194,8 @@ func (r *corruptionFixture) runScrub() {
 
 func (r *corruptionFixture) isolateBox() { r.circle.Mesh.Partition([]ident.BoxID{r.box.Key.BoxID()}) }
 
-// reconnectAndCheck wants all houses to have the same then, and all files.
+// reconnectAndCheck heals the network, waits until all houses have equal states, and checks that
+// box b has every file.
 func (r *corruptionFixture) reconnectAndCheck() {
 	r.Helper()
 	r.circle.Mesh.Heal()
@@ -288,7 +294,8 @@ func TestCorruption_RepairedWithoutBackupCopy(t *testing.T) {
 	}
 }
 
-// corruptBigFileRecord makes the record of the big file's content unreadable in both copies, while the box is off.
+// corruptBigFileRecord stops the box and corrupts the content record of the file "big" in both the
+// state file and its backup copy. It returns the box's chunk files.
 func (r *corruptionFixture) corruptBigFileRecord() (chunks []string) {
 	e, err := r.box.Stat(r.ctx, r.space, "big")
 	r.must(err)
@@ -298,7 +305,8 @@ func (r *corruptionFixture) corruptBigFileRecord() (chunks []string) {
 	return r.box.ChunkFiles()
 }
 
-// compactLogOnDisk has the log forget what was cut from it: until it takes a fresh segment, a start brings that back.
+// compactLogOnDisk writes enough entries for the log to start a new segment. Until then, a restart
+// would bring the compacted entries back.
 func (r *corruptionFixture) compactLogOnDisk() { r.changeBothStates(40) }
 
 func TestSalvage_ReportsLostFilesAndServesTheRest(t *testing.T) {
@@ -333,7 +341,7 @@ func TestSalvage_ReportsLostFilesAndServesTheRest(t *testing.T) {
 	})
 }
 
-// corruptEventLog makes rows of the circle's records unreadable in both copies.
+// corruptEventLog corrupts events in the circle state, in both the state file and its backup copy.
 func (r *corruptionFixture) corruptEventLog() {
 	for _, suffix := range []string{"", statedir.SuffixStateBackup} {
 		r.corruptText(r.statePath(ident.CircleShard)+suffix, []byte("worked"), 5)
@@ -377,7 +385,7 @@ func TestSalvage_StateIsReplacedWhenPeersReturn(t *testing.T) {
 func TestLostLog_BoxServesWhilePeersAreOffline(t *testing.T) {
 	for _, houses := range []int{2, 3} {
 		withCorruptionFixture(t, shortLogConfig, houses, func(r *corruptionFixture) {
-			r.putNextNote() // in the log alone
+			r.putNextNote() // this write is only in the log
 			r.box.Crash()
 			r.isolateBox()
 			_, err := r.box.CorruptTextInLog("<note 12>")
@@ -405,7 +413,8 @@ func TestBackupCopy_FailureDoesNotBlockCompaction(t *testing.T) {
 	})
 }
 
-// A version that knows no second copy may leave one behind that has nothing to do with the log.
+// TestBackupCopy_FromOtherHistoryIsRejected covers a backup copy that is unrelated to the log. A
+// release that does not maintain backup copies can leave such a copy behind.
 func TestBackupCopy_FromOtherHistoryIsRejected(t *testing.T) {
 	withCorruptionFixture(t, raftnodetest.Config{}, 1, func(r *corruptionFixture) {
 		path := r.statePath(r.space)

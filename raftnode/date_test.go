@@ -11,7 +11,7 @@ import (
 func TestClock_OneWrongClockOfThreeIsIgnored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const year = 365 * 86400
-		time.Sleep(30 * year * time.Second) // in 2000 no clock counts as set
+		time.Sleep(30 * year * time.Second) // simulated time starts in 2000, which counts as an unset clock
 		c := raftnodetest.New(t, raftnodetest.Config{Logger: testLogger()})
 		defer c.Close()
 		for _, name := range []string{"a", "b", "c"} {

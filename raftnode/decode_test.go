@@ -75,7 +75,7 @@ func FuzzDecodeFrame(f *testing.F) {
 	})
 }
 
-// boxIDFromSeed gives the ID of a box that exists.
+// boxIDFromSeed returns a valid box ID that is derived from n.
 func boxIDFromSeed(t *testing.T, n byte) ident.BoxID {
 	t.Helper()
 	k, err := ident.KeyFromSeed(bytes.Repeat([]byte{n}, 32))
@@ -85,8 +85,8 @@ func boxIDFromSeed(t *testing.T, n byte) ident.BoxID {
 	return k.BoxID()
 }
 
-// TestForwardedProposal_IsValidated guards that no member can stop a shard everywhere, or
-// write in the name of another.
+// TestForwardedProposal_IsValidated checks that a member of the circle cannot propose an entry that
+// would stop a shard at every replica, and cannot issue a command in the name of another box.
 func TestForwardedProposal_IsValidated(t *testing.T) {
 	me, other := boxIDFromSeed(t, 1), boxIDFromSeed(t, 2)
 	w := catalog.Write{ID: catalog.WriteID{Box: me, Incarnation: 1, Seq: 1}, Op: catalog.Op{Kind: catalog.Mkdir, Name: "d"}}

@@ -7,8 +7,9 @@ import (
 	"redhen/raftnode/replica/replicadir"
 )
 
-// eraManager sees to shards whose history has split: it begins an era where most voters are lost, and has a replica of
-// the side that does not go on give way. It says when; package recovery has the steps.
+// eraManager handles shards whose history has split. It begins a new era when most voters are lost,
+// and makes replicas on the side that does not continue give way. It decides when to act, and
+// package recovery implements the steps.
 type eraManager struct {
 	*nodeCore
 	loop          *raftLoop
@@ -19,8 +20,9 @@ type eraManager struct {
 	lifecycle     *replicaLifecycle
 }
 
-// beginEra has the replica of a group begin an era; on the loop. Then is called on it.
-// Where a step goes wrong the box stops, and the next start goes on by the note.
+// beginEra starts a new era from the group's replica. It runs on the Raft loop, and onDone is
+// called there too. If a step fails, the box stops, and the next startup resumes from the era's
+// state file.
 func (e *eraManager) beginEra(g *raftGroup, era recovery.EraIntent, onDone func(error)) {
 	if err := e.recovery.SaveEraIntent(g.shard, era); err != nil {
 		onDone(fmt.Errorf("note of an era: %w", err))

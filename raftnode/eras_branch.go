@@ -10,24 +10,27 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// A space may go on in a new era while a replica of the old one goes on, too: it voted alone, and was only cut
-// off. When its box hears of the era, what it decided last may be known to nobody else. So its state becomes a
-// branch (branches.go), and what only that has goes into the journal first, so that readers here never miss it.
+// A space may continue in a new era while a replica of the old era also keeps running, because it
+// was the only voter and was merely cut off. When its box learns of the new era, no other box may
+// know its last commits. Its state therefore becomes a branch (branches.go). The data that only the
+// branch has goes into the journal first, so that local readers never miss it.
 
-// predatesEra reports whether the state here is of an earlier era. A replica that waits for its first state is of none.
+// predatesEra reports whether the local state belongs to an earlier era than the given one. A
+// replica that is waiting for its first state belongs to no era.
 func (r *replica) predatesEra(era uint64) bool {
 	m := r.Members()
 	return len(m.BoxByReplica) > 0 && m.Era < era
 }
 
-// leaveOldEra retires the replica here as soon as a state of the new era is there to compare with; on the loop.
+// leaveOldEra turns the local replica into a branch as soon as a state of the new era has been
+// fetched for comparison. It runs on the Raft loop.
 func (e *eraManager) leaveOldEra(g *raftGroup) {
 	if g.memberStatus == statusBecomingBranch || g.memberStatus == statusDiverged {
 		return
 	}
 	transition(&g.memberStatus, statusBecomingBranch)
 	e.spawn(func(context.Context) {
-		replicaCtx := g.rep.replicaCtx // another replica in its place does as it must
+		replicaCtx := g.rep.replicaCtx // a replica that replaces this one decides for itself
 		for e.fetchNewerEraState(replicaCtx, g.rep) != nil {
 			if !sleepCtx(replicaCtx, slowRetryDelay) {
 				return
@@ -37,11 +40,12 @@ func (e *eraManager) leaveOldEra(g *raftGroup) {
 	})
 }
 
-// leaveOldEraWithoutLog does the same with a replica whose log is lost: nobody of its era can give it a place any more. Its state
-// has all that is left of what it decided; it serves readers until a state of the new era is here.
+// leaveOldEraWithoutLog is like leaveOldEra for a replica whose log is lost, which no box of its
+// own era can readmit any more. Its state holds all that remains of its commits. It serves readers
+// until a state of the new era has arrived.
 func (e *eraManager) leaveOldEraWithoutLog(ctx context.Context, rep *replica) error {
 	if !rep.predatesEra(e.circle.placedEra(rep.Shard)) {
-		return errors.New("the circle's news is not here yet") // by what is here, the replica would be begun again
+		return errors.New("the circle's news is not here yet") // the local circle state would start the replica again
 	}
 	if err := e.fetchNewerEraState(ctx, rep); err != nil {
 		return err
@@ -50,7 +54,8 @@ func (e *eraManager) leaveOldEraWithoutLog(ctx context.Context, rep *replica) er
 	return nil
 }
 
-// fetchNewerEraState brings a copy of a state that is in a later era than the replica here.
+// fetchNewerEraState downloads a copy of the shard's state that belongs to a later era than the
+// local replica.
 func (e *eraManager) fetchNewerEraState(ctx context.Context, rep *replica) error {
 	err := e.stateTransfer.fetchPeerState(ctx, rep.Shard, e.circle.holders(rep.Shard), 0)
 	if err == nil {
@@ -70,13 +75,15 @@ func (e *eraManager) fetchNewerEraState(ctx context.Context, rep *replica) error
 	return err
 }
 
-// endAsBranch brings the replica to its end. Up to the last step nothing is changed on disk that the next start
-// would not do again; on the loop.
+// endAsBranch ends the replica and turns its state into a branch. Until the last step, it changes
+// nothing on disk that the next startup would not redo. It runs on the Raft loop.
 func (e *eraManager) endAsBranch(rep *replica) {
 	e.lifecycle.endReplica(rep, endOptions{disposition: dispositionBranch, steps: func() error { return e.recovery.PrepareBranch(rep.Replica, rep.ID) }})
 }
 
-// compareAndLeave gives a replica up when the others have all that it has, and makes it a branch otherwise; on the loop.
+// compareAndLeave handles a replica that lost its placement while no other box was leading it. It
+// removes the replica if the other boxes have everything that it has, and turns it into a branch
+// otherwise. It runs on the Raft loop.
 func (e *eraManager) compareAndLeave(g *raftGroup) {
 	transition(&g.memberStatus, statusBecomingBranch)
 	rep := g.rep
@@ -93,7 +100,7 @@ func (e *eraManager) compareAndLeave(g *raftGroup) {
 			} else if e.loop.groupOf(rep) != nil {
 				g.compareBeforeRemoval = false
 				transition(&g.memberStatus, statusRemoved)
-				_ = os.Remove(e.replicaDir.ShardPath(rep.Shard, statedir.SuffixPeerState)) // else the next start does
+				_ = os.Remove(e.replicaDir.ShardPath(rep.Shard, statedir.SuffixPeerState)) // on error, the next startup removes the file
 				e.hooks.reconcile()
 			}
 		})

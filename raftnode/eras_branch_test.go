@@ -10,23 +10,24 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// withVoterAndLearner runs a test in two houses, with a space that a alone decides about: b has a copy since a short while, and no vote.
+// withVoterAndLearner runs a test in a circle of two houses with a space whose only voter is box a.
+// Box b has recently received a complete replica and is still a learner.
 func withVoterAndLearner(t *testing.T, test func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID)) {
 	withCircleConfig(t, raftnodetest.Config{SecondVoterDelay: time.Minute}, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
 		a, b := c.Box("a"), c.Box("b")
 		setRefusedAccounts(t, ctx, b, a.Account)
-		time.Sleep(time.Second) // a has heard of it
+		time.Sleep(time.Second) // lets a learn of the refusal
 		space := createSpace(t, ctx, c, 1)
 		mustPut(t, ctx, a, space, "old", patternBytes(100_000))
-		b.Crash() // how long it is in touch is counted from its start
+		b.Crash() // a restart resets b's time in contact, which delays its promotion
 		if err := b.Start(); err != nil {
 			t.Fatal(err)
 		}
 		waitUntil(t, ctx, "b is there", func() bool { return !b.Node.Partitioned() && shardStatusAt(t, ctx, b, ident.CircleShard).Leader != "" })
 		setRefusedAccounts(t, ctx, b)
 		waitUntil(t, ctx, "b has a copy", func() bool {
-			own := shardStatusAt(t, ctx, b, space) // what the leader knows of its chunks may be some entries old
+			own := shardStatusAt(t, ctx, b, space) // the leader's view of b's chunks may lag by a few entries
 			ok, err := c.AllReplicasComplete(ctx, space)
 			return err == nil && ok && own.Applied == shardStatusAt(t, ctx, a, space).Applied && !own.MissingChunks
 		})
@@ -37,7 +38,8 @@ func withVoterAndLearner(t *testing.T, test func(t *testing.T, ctx context.Conte
 	})
 }
 
-// divergeFromSoleVoter cuts a off, which goes on alone and writes twenty files, until b has given it up and decides, too.
+// divergeFromSoleVoter partitions box a, which commits twenty files as the only voter. Box b then
+// takes over and leads the space too.
 func divergeFromSoleVoter(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) (a, b *raftnodetest.Box) {
 	t.Helper()
 	a, b = c.Box("a"), c.Box("b")
@@ -45,7 +47,7 @@ func divergeFromSoleVoter(t *testing.T, ctx context.Context, c *raftnodetest.Cir
 	for i := range 20 {
 		mustPut(t, ctx, a, space, fmt.Sprintf("a%d", i), patternBytes(1+i*5_000))
 	}
-	time.Sleep(10 * time.Second) // the state is on the disk
+	time.Sleep(10 * time.Second) // lets the state be flushed to disk
 	if err := b.TakeOver(ctx, a.Key.BoxID()); err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +55,8 @@ func divergeFromSoleVoter(t *testing.T, ctx context.Context, c *raftnodetest.Cir
 	return a, b
 }
 
-// The only house that votes burns: the one that was about to follow goes on with what it has.
+// TestTakeover_LearnerContinuesAlone destroys the only voter. The learner must take over with the
+// data that it has.
 func TestTakeover_LearnerContinuesAlone(t *testing.T) {
 	withVoterAndLearner(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a, b := c.Box("a"), c.Box("b")
@@ -70,8 +73,9 @@ func TestTakeover_LearnerContinuesAlone(t *testing.T) {
 	})
 }
 
-// It was only cut off, and went on deciding alone. When it comes home, all of that is there beside
-// what was written meanwhile.
+// TestRejoin_MergesSoleVoterWrites covers an only voter that was merely partitioned and kept
+// committing. After it rejoins, the space must contain its writes as well as those that the other
+// house made in the meantime.
 func TestRejoin_MergesSoleVoterWrites(t *testing.T) {
 	withVoterAndLearner(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a, b := divergeFromSoleVoter(t, ctx, c, space)
@@ -98,7 +102,8 @@ func TestRejoin_MergesSoleVoterWrites(t *testing.T) {
 	})
 }
 
-// Its disk is full when it comes home: the box goes on, and the rest follows when there is room.
+// TestRejoin_ToleratesFullDisk fills the disk of a box while the box rejoins. The box must keep
+// running and finish the merge when there is free space again.
 func TestRejoin_ToleratesFullDisk(t *testing.T) {
 	withVoterAndLearner(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a, b := c.Box("a"), c.Box("b")
@@ -127,13 +132,14 @@ func TestRejoin_ToleratesFullDisk(t *testing.T) {
 	})
 }
 
-// Besides, it loses its log, before it is let in again or right after. What its state has comes home all the same.
+// TestRejoin_SoleVoterWritesSurviveLogLoss has the partitioned voter also lose its log, either
+// before or right after it rejoins. The writes in its state file must still be merged back.
 func TestRejoin_SoleVoterWritesSurviveLogLoss(t *testing.T) {
 	for _, when := range []string{"before", "after"} {
 		t.Run(when, func(t *testing.T) {
 			withVoterAndLearner(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 				a, b := divergeFromSoleVoter(t, ctx, c, space)
-				for i := range 60 { // more than a
+				for i := range 60 { // more entries than a has
 					mustPut(t, ctx, b, space, fmt.Sprintf("b%d", i), []byte("at b"))
 				}
 				if when == "before" {
@@ -167,11 +173,12 @@ func TestRejoin_SoleVoterWritesSurviveLogLoss(t *testing.T) {
 	}
 }
 
-// Besides, its state is damaged. What it decided alone stands in its log, and comes home from there.
+// TestRejoin_SoleVoterWritesSurviveStateCorruption also corrupts the state file of the partitioned
+// voter. The writes that it committed alone are in its log and must be merged back from there.
 func TestRejoin_SoleVoterWritesSurviveStateCorruption(t *testing.T) {
 	withVoterAndLearner(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a, b := divergeFromSoleVoter(t, ctx, c, space)
-		for i := range 60 { // more than a
+		for i := range 60 { // more entries than a has
 			mustPut(t, ctx, b, space, fmt.Sprintf("b%d", i), []byte("at b"))
 		}
 		a.Crash()

@@ -9,11 +9,14 @@ import (
 	"redhen/raftnode/replica/replicadir"
 )
 
-// A replica whose state has parted from its leader's makes it a branch (branches.go), and goes on with the
-// leader's. It keeps its number, so that nobody has to decide anything: all others may have parted, too. It goes on in a
-// later term, in which nothing counts that it said before. Which side leads is all one, as each brings home what it has.
+// A replica whose state has diverged from the leader's turns that state into a branch (branches.go)
+// and continues with the leader's state. It keeps its replica ID so that nothing needs to be
+// committed, because all other replicas may have diverged too. It continues in a later term, in
+// which none of its earlier messages count. It does not matter which side leads, because each side
+// merges back what it has.
 
-// handleDivergence has the group take part in nothing, until it has a state of a box that has applied at least an index.
+// handleDivergence suspends a diverged group until it has fetched, from the given box, a state that
+// has applied at least minIndex.
 func (e *eraManager) handleDivergence(g *raftGroup, from ident.BoxID, term, minIndex uint64) {
 	if g.memberStatus != statusPlaced && g.memberStatus != statusUnplaced {
 		return
@@ -25,7 +28,7 @@ func (e *eraManager) handleDivergence(g *raftGroup, from ident.BoxID, term, minI
 	p := recovery.RestartPoint{ID: g.id, Term: distantTerm(max(term, g.rawNode.BasicStatus().GetTerm())), StatePath: e.replicaDir.ShardPath(g.shard, statedir.SuffixPeerState)}
 	e.spawn(func(context.Context) {
 		var err error
-		for range 3 { // a count is told only once
+		for range 3 { // retry, because a watermark is reported only once
 			if _, err = e.stateTransfer.fetchToFile(rep.replicaCtx, from, stateRequest{Shard: rep.Shard, MinIndex: minIndex}, p.StatePath); err == nil {
 				break
 			}
@@ -37,7 +40,7 @@ func (e *eraManager) handleDivergence(g *raftGroup, from ident.BoxID, term, minI
 			case e.loop.groupOf(rep) == nil:
 			case err == nil:
 				e.adoptPeerState(rep, p)
-			default: // it is noticed again, or another one leads by now
+			default: // the divergence will be detected again, or the leader has changed
 				transition(&g.memberStatus, statusPlaced)
 				g.wake()
 				e.hooks.onCircleChanged()
@@ -46,7 +49,7 @@ func (e *eraManager) handleDivergence(g *raftGroup, from ident.BoxID, term, minI
 	})
 }
 
-// adoptPeerState puts the state that was fetched in the place of the one here; on the loop.
+// adoptPeerState replaces the local state with the fetched one. It runs on the Raft loop.
 func (e *eraManager) adoptPeerState(rep *replica, p recovery.RestartPoint) {
 	e.lifecycle.endReplica(rep, endOptions{steps: func() error {
 		err := replicadir.RunSteps(e.recovery.DivergedSteps(rep.Replica, p))

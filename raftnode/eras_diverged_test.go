@@ -16,7 +16,9 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// rollbackFixture is three houses at level 2. It is b whose card is put back, a that knows better, and c that was off.
+// rollbackFixture is a circle of three houses at format level 2, for tests that roll a disk back to
+// an older image. Box b is the one that is rolled back, box a has the newer history, and box c was
+// offline and missed that history.
 type rollbackFixture struct {
 	*testing.T
 	*raftnodetest.Circle
@@ -41,7 +43,7 @@ func withRollbackFixture(t *testing.T, name string, fn func(s *rollbackFixture))
 
 func hasAnyBranch(c *raftnodetest.Circle) bool {
 	return slices.ContainsFunc(c.RunningBoxes(), func(b *raftnodetest.Box) bool {
-		found, _ := filepath.Glob(filepath.Join(b.Dir(), statedir.ShardsDir, "*"+statedir.SuffixBranch)) // the pattern is good
+		found, _ := filepath.Glob(filepath.Join(b.Dir(), statedir.ShardsDir, "*"+statedir.SuffixBranch)) // the pattern is valid
 		return len(found) > 0
 	})
 }
@@ -53,7 +55,8 @@ func (s *rollbackFixture) startAndWait(boxes ...*raftnodetest.Box) {
 	time.Sleep(25 * time.Second)
 }
 
-// imageDisk returns what puts the copy back, and leaves the box off.
+// imageDisk takes an image of a box's disk and restarts the box. The returned function crashes the
+// box, restores the image and leaves the box stopped.
 func (s *rollbackFixture) imageDisk(b *raftnodetest.Box) (restoreDisk func()) {
 	b.Stop()
 	back, err := b.SnapshotDisk()
@@ -65,7 +68,8 @@ func (s *rollbackFixture) imageDisk(b *raftnodetest.Box) (restoreDisk func()) {
 	}
 }
 
-// writeFiles saves files, which must be kept in so many houses.
+// writeFiles writes new files at a box. Each write must be acknowledged as durable in exactly the
+// given number of houses.
 func (s *rollbackFixture) writeFiles(at *raftnodetest.Box, files, houses int) {
 	s.Helper()
 	for i := range files {
@@ -77,7 +81,8 @@ func (s *rollbackFixture) writeFiles(at *raftnodetest.Box, files, houses int) {
 	}
 }
 
-// waitForConvergence waits until all states are alike and have every file, once. Nobody may say "complete" of states that differ.
+// waitForConvergence waits until all replicas are equal and have every file exactly once. It fails
+// the test if replicas are reported as complete while their states differ.
 func (s *rollbackFixture) waitForConvergence() {
 	s.Helper()
 	for _, shard := range []ident.ShardID{s.space, ident.CircleShard} {
@@ -106,7 +111,9 @@ func (s *rollbackFixture) checkNeverDiverged() {
 	}
 }
 
-// Both sides have led one term, so no log reaches the count any more once the longer one is a branch.
+// TestRollback_BranchDataIsNotReportedLost has both sides elect a leader in the same term. Once the
+// longer log has become a branch, no log reaches the commit watermark. The status must report the
+// rollback but no data loss.
 func TestRollback_BranchDataIsNotReportedLost(t *testing.T) {
 	withRollbackFixture(t, "one term", func(s *rollbackFixture) {
 		s.boxC.Crash()
@@ -130,7 +137,8 @@ func TestRollback_BranchDataIsNotReportedLost(t *testing.T) {
 	})
 }
 
-// diverge leaves a off with files that only it has, and the others on with some of their own.
+// diverge creates two histories. It leaves box a stopped with atA files that only a has, and the
+// other boxes running with atOthers files of their own.
 func (s *rollbackFixture) diverge(atA, atOthers int) {
 	s.boxC.Stop()
 	restoreDisk := s.imageDisk(s.boxB)
@@ -142,7 +150,7 @@ func (s *rollbackFixture) diverge(atA, atOthers int) {
 	time.Sleep(5 * time.Second)
 }
 
-// dropRaftMessagesTo lets no message of raft reach a box.
+// dropRaftMessagesTo drops every frame with a Raft message that is addressed to b.
 func (s *rollbackFixture) dropRaftMessagesTo(b *raftnodetest.Box) {
 	s.Mesh.SetFrameFilter(func(_, to ident.BoxID, frame []byte) bool {
 		return to != b.Key.BoxID() || !raftnode.HasRaftMessages(frame)
@@ -180,7 +188,9 @@ func TestDivergence_RecoverySurvivesFaults(t *testing.T) {
 	})
 }
 
-// Whoever takes an entry out of its log cannot know whether a leader that has forgotten it had answered.
+// TestRollback_TruncatedWriteIsProposedAgain checks that a replica proposes a write again when Raft
+// truncates that write from its log. The replica cannot know whether the write was acknowledged by
+// a leader that has since lost it.
 func TestRollback_TruncatedWriteIsProposedAgain(t *testing.T) {
 	withRollbackFixture(t, "of another box", func(s *rollbackFixture) {
 		waitUntil(s.T, s.ctx, "leadership follows the writer to a", func() bool {
@@ -195,8 +205,8 @@ func TestRollback_TruncatedWriteIsProposedAgain(t *testing.T) {
 		s.Mesh.SetFrameFilter(func(from, _ ident.BoxID, frame []byte) bool {
 			return from != s.boxA.Key.BoxID() || !raftnode.HasRaftMessages(frame)
 		})
-		go s.boxB.Put(s.ctx, s.space, "taken back", patternBytes(10)) // ends with the box
-		time.Sleep(100 * time.Millisecond)                            // too short for an election, which b's old card would miss
+		go s.boxB.Put(s.ctx, s.space, "taken back", patternBytes(10)) // returns when the box stops
+		time.Sleep(100 * time.Millisecond)                            // too short for an election, which b's disk image would miss
 		s.wantFiles["taken back"] = patternBytes(10)
 		s.boxB.Crash()
 		s.boxA.Crash()
@@ -210,7 +220,8 @@ func TestRollback_TruncatedWriteIsProposedAgain(t *testing.T) {
 	})
 }
 
-// rollBackBelowWatermark leaves b with less than c knows it had, and c with less than that, too.
+// rollBackBelowWatermark rolls box b back to below the commit watermark that box c recorded for it.
+// The log of c also ends before that watermark, and box a is left stopped.
 func (s *rollbackFixture) rollBackBelowWatermark() {
 	restoreDisk := s.imageDisk(s.boxB)
 	s.dropRaftMessagesTo(s.boxC)
@@ -277,7 +288,7 @@ func TestDivergence_OutlierAdoptsPeerState(t *testing.T) {
 	for _, leads := range []bool{false, true} {
 		withRollbackFixture(t, fmt.Sprint("leads: ", leads), func(s *rollbackFixture) {
 			s.writeFiles(s.boxA, 5, 2)
-			if leads { // by an entry that it alone has
+			if leads { // a wins the election with an entry that only it has
 				s.boxB.Crash()
 				s.boxC.Crash()
 				s.writeFiles(s.boxA, 1, 1)
@@ -313,7 +324,7 @@ func TestDivergence_NewBoxesAndSpacesAreMergedBack(t *testing.T) {
 		d.Crash()
 		restoreDisk()
 		s.startAndWait(s.boxB, s.boxC)
-		for range 3 { // their terms grow, so that they go on leading
+		for range 3 { // raises their terms, so that they keep the leadership
 			s.boxC.Crash()
 			time.Sleep(10 * time.Second)
 			s.startAndWait(s.boxC)
@@ -329,7 +340,9 @@ func TestDivergence_NewBoxesAndSpacesAreMergedBack(t *testing.T) {
 	})
 }
 
-// Each side gives the third replica of a space to another box, and the space has gone on with the side that gives way.
+// TestDivergence_ResolvesDuplicateReplicaID has each side assign the third replica of a space to a
+// different box under the same replica ID. The space itself has advanced on the side whose circle
+// state becomes a branch.
 func TestDivergence_ResolvesDuplicateReplicaID(t *testing.T) {
 	withRollbackFixture(t, "third", func(s *rollbackFixture) {
 		var err error
@@ -346,7 +359,7 @@ func TestDivergence_ResolvesDuplicateReplicaID(t *testing.T) {
 		s.boxA.Crash()
 		restoreDisk()
 		s.startAndWait(old, late)
-		for range 3 { // their terms grow, so that they go on leading
+		for range 3 { // raises their terms, so that they keep the leadership
 			late.Crash()
 			time.Sleep(10 * time.Second)
 			s.startAndWait(late)

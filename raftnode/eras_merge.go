@@ -7,15 +7,16 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// circleMergeInfo is what another circle's records say of the marriage with which this box comes; zero where there was none.
+// circleMergeInfo is what the other circle's state records about the circle merge through which
+// this box joins it. It is the zero value if there was no circle merge.
 type circleMergeInfo struct {
 	fromCircle ident.CircleID
-	holders    map[ident.ShardID][]ident.BoxID // of the spaces that both circles had: the boxes that were there before
+	holders    map[ident.ShardID][]ident.BoxID // for each space that both circles had, its holders in the other circle
 }
 
 func (e *eraManager) circleMergeInfoFrom(theirs circlestate.View) (merge circleMergeInfo) {
 	var m circlestate.CompletedMerge
-	_ = e.circle.ViewCircleState(func(mine circlestate.View) error { // without a circle there is no marriage
+	_ = e.circle.ViewCircleState(func(mine circlestate.View) error { // without a circle, there was no circle merge
 		m, _ = theirs.FindCompletedMerge(mine.Roster().Circle(), e.cfg.Box)
 		return nil
 	})
@@ -31,8 +32,9 @@ func (e *eraManager) circleMergeInfoFrom(theirs circlestate.View) (merge circleM
 	return merge
 }
 
-// fetchCommonSpaces brings their states to compare with, so that readers here miss nothing of their own. One that is not to be
-// had now is compared later.
+// fetchCommonSpaces downloads the other circle's states of the spaces that both circles had. They
+// are compared with the local states, so that local readers miss none of their own data. A state
+// that is not available now is compared later.
 func (e *eraManager) fetchCommonSpaces(ctx context.Context, merge circleMergeInfo) {
 	for shard, at := range merge.holders {
 		if e.replicas.get(shard) == nil {
@@ -44,14 +46,15 @@ func (e *eraManager) fetchCommonSpaces(ctx context.Context, merge circleMergeInf
 	}
 }
 
-// isMemberPresent reports whether a box is in the circle, with the replica by which the group counts it. A group that
-// has decided nothing since a parting counts replicas that became branches when their boxes came back.
+// isMemberPresent reports whether a box is in the circle and still has the replica that the group's
+// membership lists for it. A group that has committed nothing since a circle split lists replicas
+// that became branches when their boxes came back.
 func (g *raftGroup) isMemberPresent(box ident.BoxID) bool {
 	if !g.peers.IsMember(box) || g.replacedVoters[g.membership.ReplicaOnBox(box)] {
 		return false
 	}
 	var minLiveID ident.ReplicaID
-	_ = g.circle.ViewCircleState(func(v circlestate.View) error { // without a circle nobody came back
+	_ = g.circle.ViewCircleState(func(v circlestate.View) error { // without a circle, no box came back
 		minLiveID = v.ReplicaIDFloor(g.shard, box)
 		return nil
 	})

@@ -12,7 +12,7 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// Refound is Node.Refound.
+// Refound implements [Node.Refound].
 func (e *eraManager) Refound(ctx context.Context, sign func(circlestate.View) (roster.Change, error)) error {
 	return e.beginCircleEra(ctx, func() (*raftGroup, error) {
 		return callOn(ctx, e.loopQueue, func() (*raftGroup, error) {
@@ -24,7 +24,7 @@ func (e *eraManager) Refound(ctx context.Context, sign func(circlestate.View) (r
 	}, sign)
 }
 
-// MoveToCircle is Node.MoveToCircle.
+// MoveToCircle implements [Node.MoveToCircle].
 func (e *eraManager) MoveToCircle(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
 	if err := e.prepareMove(ctx, id, boxes); err != nil {
 		return fmt.Errorf("move to another circle: %w", err)
@@ -34,6 +34,8 @@ func (e *eraManager) MoveToCircle(ctx context.Context, id ident.ReplicaID, boxes
 	return nil
 }
 
+// prepareMove fetches the states of the new circle and records the move on disk, so that the next
+// startup completes it.
 func (e *eraManager) prepareMove(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
 	old := e.replicas.get(ident.CircleShard)
 	if old == nil {

@@ -9,10 +9,11 @@ import (
 	"redhen/raftnode/replica/replicadir"
 )
 
-// ErrSoleVoter says that this box decides for the circle, alone: the others, who went on without it, come home to it.
+// ErrSoleVoter is returned by [Node.Rejoin] if this box is the only voter of the circle shard. The
+// boxes that continued without it must rejoin this box instead.
 var ErrSoleVoter = errors.New("this box decides for the circle")
 
-// Rejoin is Node.Rejoin.
+// Rejoin implements [Node.Rejoin].
 func (e *eraManager) Rejoin(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
 	e.peers.AddMembers(boxes)
 	if already, err := e.checkRejoin(id); already || err != nil {
@@ -24,13 +25,14 @@ func (e *eraManager) Rejoin(ctx context.Context, id ident.ReplicaID, boxes []ide
 	return callOnAndAwait(ctx, e.loopQueue, func(done func(error)) { e.rejoinOnLoop(id, done) })
 }
 
-// checkRejoin tells whether the box has that place already, or why it cannot take it.
+// checkRejoin reports whether the box already has the given replica ID. It returns an error if the
+// box cannot take that ID.
 func (e *eraManager) checkRejoin(id ident.ReplicaID) (already bool, err error) {
 	rep := e.replicas.get(ident.CircleShard)
 	switch {
 	case rep == nil:
 		return false, ErrNoCircle
-	case rep.ID == id: // its log was lost, and it found its place by itself
+	case rep.ID == id: // its log was lost, and it obtained this ID by itself
 		return true, nil
 	case id <= e.replicaDir.HighestUsedID(rep.Shard):
 		return false, fmt.Errorf("replica %d: that number was used here", id)
@@ -40,7 +42,8 @@ func (e *eraManager) checkRejoin(id ident.ReplicaID) (already bool, err error) {
 	return false, nil
 }
 
-// rejoinOnLoop moves the replica of the circle's shard to its new number; on the loop.
+// rejoinOnLoop moves the replica of the circle shard to its new replica ID. It runs on the Raft
+// loop.
 func (e *eraManager) rejoinOnLoop(id ident.ReplicaID, onDone func(error)) {
 	if already, err := e.checkRejoin(id); already || err != nil {
 		onDone(err)
@@ -61,11 +64,11 @@ func (e *eraManager) rejoinOnLoop(id ident.ReplicaID, onDone func(error)) {
 	}})
 }
 
-// ErrRestartRequired ends Run when the box must be started again: what it has to do next, it does
-// before anything else moves.
+// ErrRestartRequired is returned by [Node.Run] if the box must be restarted. The pending work is
+// done during startup, before anything else runs.
 var ErrRestartRequired = errors.New("the box begins anew")
 
-// MergeInto is Node.MergeInto.
+// MergeInto implements [Node.MergeInto].
 func (e *eraManager) MergeInto(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
 	old := e.replicas.get(ident.CircleShard)
 	if old == nil {

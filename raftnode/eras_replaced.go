@@ -6,13 +6,14 @@ import (
 	"redhen/provision/ident"
 )
 
-// A box that was given up can return before a space has begun a new era without it. The circle then
-// places it under a new replica ID, while the space's membership still counts the old one. If the
-// box has the old replica, that goes on voting. If it does not, because it never started it or
-// retired it in a merge, the voter is lost although its box is in the circle.
+// A box that was removed from the circle can return before a space has begun a new era without it.
+// The circle then places it under a new replica ID, while the space's membership still lists the
+// old one. If the box has the old replica, that replica goes on voting. If it does not, because it
+// never started the replica or turned it into a branch in a merge, the voter is lost although its
+// box is in the circle.
 
-// findReplacedVoters asks the boxes of a leaderless group's voters whether they hold a newer replica
-// instead. It asks only those that are placed under another ID. It runs on the loop.
+// findReplacedVoters asks the boxes of a leaderless group's voters whether they hold a newer
+// replica instead. It asks only those that are placed under another ID. It runs on the Raft loop.
 func (e *eraManager) findReplacedVoters(g *raftGroup) {
 	p := e.loop.placements.current(e.circle)[g.shard]
 	for id, box := range g.membership.BoxByReplica {

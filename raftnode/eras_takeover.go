@@ -15,22 +15,23 @@ import (
 	"redhen/raftnode/replica/recovery"
 )
 
-// Why a takeover is not begun. Nothing was changed.
+// Reasons for refusing a takeover. Nothing was changed.
 var (
-	// ErrBoxStillOnline says that a box to be given up can be heard.
+	// ErrBoxStillOnline means that a box that should be declared lost is still online.
 	ErrBoxStillOnline = errors.New("that box can be heard")
-	// ErrQuorumRemains says that the boxes that are left can decide together.
+	// ErrQuorumRemains means that the remaining boxes still form a majority.
 	ErrQuorumRemains = errors.New("enough boxes are left")
 )
 
-// SurvivorError says that another box that is left must be looked at first: it is
-// not in reach, or (Ahead) it has more than this one, and must begin the takeover.
+// SurvivorError means that another surviving box prevents the takeover. Either that box is
+// unreachable, or (if IsAhead is set) it has more data than this box and must start the takeover
+// itself.
 type SurvivorError struct {
 	Box     ident.BoxID
 	IsAhead bool
 }
 
-// Error names the box.
+// Error returns a message that names the box.
 func (e *SurvivorError) Error() string {
 	if e.IsAhead {
 		return "box " + e.Box.Short() + " has more than this one"
@@ -38,12 +39,13 @@ func (e *SurvivorError) Error() string {
 	return "box " + e.Box.Short() + " is not in reach"
 }
 
-// TakeOver is Node.TakeOver.
+// TakeOver implements [Node.TakeOver].
 func (e *eraManager) TakeOver(ctx context.Context, lost []ident.BoxID, sign func(circlestate.View) (roster.Change, error)) error {
 	return e.beginCircleEra(ctx, func() (*raftGroup, error) { return e.checkTakeover(ctx, lost) }, sign)
 }
 
-// beginCircleEra begins an era of the circle's shard with the change that sign returns, if may gives its group.
+// beginCircleEra begins a new era of the circle shard with the roster change that sign returns. It
+// first calls check, which returns the shard's group if the era may begin.
 func (e *eraManager) beginCircleEra(ctx context.Context, check func() (*raftGroup, error), sign func(circlestate.View) (roster.Change, error)) error {
 	for {
 		g, err := check()
@@ -70,8 +72,8 @@ func (e *eraManager) beginCircleEra(ctx context.Context, check func() (*raftGrou
 	}
 }
 
-// checkTakeover judges whether the circle's shard has lost most of its voters, and
-// whether of what is left this box has most.
+// checkTakeover verifies that the circle shard has lost most of its voters, and that this box has
+// the longest log among the survivors.
 func (e *eraManager) checkTakeover(ctx context.Context, lost []ident.BoxID) (*raftGroup, error) {
 	type survivors struct {
 		g      *raftGroup
@@ -90,7 +92,8 @@ func (e *eraManager) checkTakeover(ctx context.Context, lost []ident.BoxID) (*ra
 	return v.g, e.checkLongestLog(ctx, v.g.rep, v.others, false)
 }
 
-// noGroupError sends the keeper of a box whose records wait to be healed to another one that is heard.
+// noGroupError returns the error for a box whose circle state awaits repair. If another box is
+// online, the error directs the keeper to that box.
 func (e *eraManager) noGroupError(lost []ident.BoxID) error {
 	for _, box := range e.peers.OtherMembers() {
 		if e.loop.heartbeats.isOnline(box) && !slices.Contains(lost, box) {
@@ -100,6 +103,8 @@ func (e *eraManager) noGroupError(lost []ident.BoxID) error {
 	return ErrNoCircle
 }
 
+// checkQuorumLost returns an error if one of the lost boxes is online, or if the remaining voters
+// are a majority.
 func (e *eraManager) checkQuorumLost(g *raftGroup, lost []ident.BoxID) error {
 	for _, b := range lost {
 		if e.loop.heartbeats.isOnline(b) {
@@ -112,15 +117,15 @@ func (e *eraManager) checkQuorumLost(g *raftGroup, lost []ident.BoxID) error {
 	return nil
 }
 
-// survivingBoxes returns the other boxes with a replica of the shard that are not lost.
+// survivingBoxes returns the other boxes that have a replica of the shard and are not in lost.
 func (g *raftGroup) survivingBoxes(lost []ident.BoxID) []ident.BoxID {
 	boxes := slices.Compact(slices.Sorted(maps.Values(g.membership.BoxByReplica)))
 	return slices.DeleteFunc(boxes, func(b ident.BoxID) bool { return b == g.cfg.Box || slices.Contains(lost, b) })
 }
 
-// checkLongestLog returns an error unless every other box answers that its log of the shard
-// has no more than the one here; with first, of those that have as much this box must
-// be the first by ID.
+// checkLongestLog returns an error unless every box in others answers that its log of the shard is
+// no longer than the local one. If breakTies is set, this box must also have the lowest ID among
+// the boxes with an equally long log.
 func (e *eraManager) checkLongestLog(ctx context.Context, rep *replica, others []ident.BoxID, breakTies bool) error {
 	mine := rep.LastLogPosition()
 	for _, box := range others {
@@ -136,7 +141,8 @@ func (e *eraManager) checkLongestLog(ctx context.Context, rep *replica, others [
 	return nil
 }
 
-// survivorsCanElect reports whether this box and the others that are left are a majority without those that cannot vote.
+// survivorsCanElect reports whether this box and the other survivors form a majority without the
+// replicas that cannot vote.
 func (e *eraManager) survivorsCanElect(ctx context.Context, rep *replica, others []ident.BoxID) bool {
 	canVote := map[ident.BoxID]bool{e.cfg.Box: !rep.isBehindWatermark()}
 	for _, box := range others {
@@ -147,8 +153,10 @@ func (e *eraManager) survivorsCanElect(ctx context.Context, rep *replica, others
 	return !rep.isPartitioned() || m.IsMajority(m.FilterReplicasByBox(func(b ident.BoxID) bool { return canVote[b] }))
 }
 
-// proposeErasForSpaces has this box go on with the spaces here that lost most of their voters
-// to boxes that left the circle, or are taken for lost, where it has most of what is left; on the loop.
+// proposeErasForSpaces proposes a new era, starting from this box, for each local space that
+// qualifies. A space qualifies if it lost most of its voters to boxes that left the circle, or if
+// the circle considers it lost. This box must have the longest of the remaining logs. The method
+// runs on the Raft loop.
 func (e *eraManager) proposeErasForSpaces() {
 	for shard, g := range e.loop.groups {
 		if shard != ident.CircleShard && g.isLeaderless() {
@@ -168,21 +176,23 @@ func (e *eraManager) proposeErasForSpaces() {
 			e.loopQueue.put(func() {
 				if g.memberStatus == statusProposingEra {
 					transition(&g.memberStatus, statusPlaced)
-					e.hooks.onCircleChanged() // which says whether it is
+					e.hooks.onCircleChanged() // rechecks whether the replica really is placed
 				}
 			})
 		})
 	}
 }
 
-// isLeaderless reports whether nobody has led the group for long. A replica without a vote is not told that its
-// leader is gone, but does not hear its box either.
+// isLeaderless reports whether the group has had no leader for a long time. A learner is not told
+// that its leader is gone, so a leader whose box is offline also counts as no leader.
 func (g *raftGroup) isLeaderless() bool {
 	return g.rep.timeWithoutLeader() >= partitionTimeout || g.leaderID != 0 && !g.loop.heartbeats.isOnline(g.leaderBox())
 }
 
-// forgetStaleLeader has a replica without a vote forget its leader once most voters are out of the circle. Nobody tells it when
-// that one steps down, and it may have the longest log, for which all others wait. A leader that goes on is heard again at once.
+// forgetStaleLeader makes a learner forget its leader once most voters have left the circle. A
+// learner is not told when its leader steps down, and it may have the longest log, which all other
+// replicas are waiting for. If the leader is still active, the learner hears from it again
+// immediately.
 func (g *raftGroup) forgetStaleLeader() {
 	if g.shard == ident.CircleShard || g.leaderID == 0 || g.membership.IsIncomingOrOutgoingVoter(g.id) || !g.hasLostQuorum() {
 		return
@@ -193,13 +203,13 @@ func (g *raftGroup) forgetStaleLeader() {
 	}
 }
 
-// hasLostQuorum reports whether those voters that are in the circle are no majority.
+// hasLostQuorum reports whether the voters that are still in the circle are no longer a majority.
 func (g *raftGroup) hasLostQuorum() bool {
 	return len(g.membership.Voters()) > 0 && !g.membership.IsMajority(g.membership.FilterReplicasByBox(g.isMemberPresent))
 }
 
-// voterBoxes returns the boxes of the voters: of the half that is lost, while the
-// membership is joint.
+// voterBoxes returns the boxes of the voters. During a joint configuration, it returns those of the
+// half that lost its majority.
 func (g *raftGroup) voterBoxes() []ident.BoxID {
 	ids := g.membership.Voters()
 	remaining := slices.DeleteFunc(slices.Clone(ids), func(id ident.ReplicaID) bool { return !g.isMemberPresent(g.boxOf(id)) })
@@ -210,7 +220,7 @@ func (g *raftGroup) voterBoxes() []ident.BoxID {
 	for _, id := range ids {
 		box := g.boxOf(id)
 		if g.replacedVoters[id] {
-			box = "" // see directory.BeginEra
+			box = "" // see [circlestate.BeginEra]
 		}
 		boxes = append(boxes, box)
 	}

@@ -15,7 +15,8 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// eraAt is how often a shard went on without a majority, by the directory at a box.
+// eraAt returns the era of a shard according to the circle state at a box. The era counts how often
+// the shard has continued without a majority.
 func eraAt(t *testing.T, b *raftnodetest.Box, shard ident.ShardID) (n uint64) {
 	t.Helper()
 	if err := b.Node.ViewCircleState(func(v circlestate.View) error {
@@ -37,10 +38,10 @@ func TestTakeover_RefusedWhileQuorumRemains(t *testing.T) {
 				t.Errorf("got %v, want %v", err, want)
 			}
 		}
-		refused(a, raftnode.ErrBoxStillOnline, b.Key.BoxID(), d.Key.BoxID()) // both can be heard
+		refused(a, raftnode.ErrBoxStillOnline, b.Key.BoxID(), d.Key.BoxID()) // both are online
 		b.Crash()
 		time.Sleep(10 * time.Second)
-		refused(a, raftnode.ErrQuorumRemains, b.Key.BoxID()) // the other two decide
+		refused(a, raftnode.ErrQuorumRemains, b.Key.BoxID()) // the other two have a quorum
 		d.Crash()
 		time.Sleep(10 * time.Second)
 		var survivorErr *raftnode.SurvivorError
@@ -64,8 +65,8 @@ func TestTakeover_RefusedWhileQuorumRemains(t *testing.T) {
 	})
 }
 
-// Of several houses that are left, one that has more begins, and all that are left
-// must be in reach.
+// TestTakeover_ConsultsAllSurvivors checks that a takeover requires all surviving houses to be
+// reachable, and that the survivor with the longest log must start it.
 func TestTakeover_ConsultsAllSurvivors(t *testing.T) {
 	withCircle(t, []string{"a", "b", "c", "d", "e"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitUntilAllVote(t, ctx, c.AllBoxes(), ident.CircleShard)
@@ -74,7 +75,7 @@ func TestTakeover_ConsultsAllSurvivors(t *testing.T) {
 		for _, name := range []string{"c", "d", "e"} {
 			lost = append(lost, c.Box(name).Key.BoxID())
 		}
-		// a hears nothing of what the others decide.
+		// Box a misses what the others commit.
 		c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()})
 		time.Sleep(10 * time.Second)
 		if _, err := b.CreateSpace(ctx, "made-without-a"); err != nil {
@@ -110,8 +111,8 @@ func TestTakeover_ConsultsAllSurvivors(t *testing.T) {
 	})
 }
 
-// The power goes in the middle of a takeover, after any of its steps: the box goes on
-// with it when it starts again.
+// TestTakeover_ResumesAfterPowerCut cuts the power after each step of a takeover in turn. The box
+// must resume the takeover when it restarts.
 func TestTakeover_ResumesAfterPowerCut(t *testing.T) {
 	for steps, totalSteps := 0, 1; steps <= totalSteps; steps++ {
 		t.Run(fmt.Sprint(steps), func(t *testing.T) {
@@ -148,7 +149,8 @@ func TestTakeover_ResumesAfterPowerCut(t *testing.T) {
 	}
 }
 
-// Besides, the power cut damages the state that the takeover was to begin with: the box starts all the same.
+// TestTakeover_CorruptStateDoesNotPreventStart has the power cut also corrupt the state from which
+// the takeover was to begin. The box must still start.
 func TestTakeover_CorruptStateDoesNotPreventStart(t *testing.T) {
 	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
@@ -175,8 +177,9 @@ func TestTakeover_CorruptStateDoesNotPreventStart(t *testing.T) {
 	})
 }
 
-// The power goes when a house has just begun to decide alone, and the disk has forgotten the last changes of names:
-// the old ones are back, and the note. What was answered since stands in the log alone.
+// TestTakeover_SurvivesLostRenames cuts the power just after a takeover and undoes the last
+// directory operations, as a disk may. The state files have their old names again, and the era file
+// is back. The writes acknowledged since the takeover are only in the log, and must survive.
 func TestTakeover_SurvivesLostRenames(t *testing.T) {
 	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
@@ -231,7 +234,8 @@ func TestTakeover_SurvivesLostRenames(t *testing.T) {
 	})
 }
 
-// The power goes when a box has given up a replica and has begun the next one, before the files of the first were removed.
+// TestStart_RemovesStateOfAbandonedReplica simulates a power cut after a box has abandoned a
+// replica and created the next one, but before it has removed the files of the first.
 func TestStart_RemovesStateOfAbandonedReplica(t *testing.T) {
 	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		b, space := c.Box("b"), createSpace(t, ctx, c, 2)
@@ -258,8 +262,9 @@ func TestStart_RemovesStateOfAbandonedReplica(t *testing.T) {
 	})
 }
 
-// Two of a space's three houses burn; the circle, of five, still decides. Their
-// keepers say that they are gone, and the space goes on by itself.
+// TestEra_SpaceRecoversWhileCircleHasQuorum destroys two of the three houses that hold a space. The
+// circle has five houses and keeps its quorum. Once the keepers declare the two houses lost, the
+// space must begin a new era automatically.
 func TestEra_SpaceRecoversWhileCircleHasQuorum(t *testing.T) {
 	withCircle(t, []string{"a", "b", "c", "d", "e"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 5)
@@ -311,8 +316,9 @@ func TestEra_SpaceRecoversWhileCircleHasQuorum(t *testing.T) {
 	})
 }
 
-// What stood in one log alone when the space went on there counts, and is not said to be kept
-// in two houses: it never was.
+// TestEra_UnreplicatedWriteReportsOneCopy covers a write that was in only one log when the space
+// began a new era from that log. The write takes effect, but must not be reported as durable in two
+// houses, because it never was.
 func TestEra_UnreplicatedWriteReportsOneCopy(t *testing.T) {
 	withCircle(t, []string{"a", "b", "d"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 3)
@@ -333,7 +339,7 @@ func TestEra_UnreplicatedWriteReportsOneCopy(t *testing.T) {
 		if here == nil || other == nil {
 			t.Fatal("the space has no leader, or stands in one house")
 		}
-		other.Stop() // what it leads of the circle goes to another
+		other.Stop() // moves any leadership of the circle shard to another box
 		if err := other.Start(); err != nil {
 			t.Fatal(err)
 		}
@@ -351,7 +357,7 @@ func TestEra_UnreplicatedWriteReportsOneCopy(t *testing.T) {
 		if err := c.DeclareLost(ctx, other.Name, ""); err != nil {
 			t.Fatal(err)
 		}
-		waitUntil(t, ctx, "the circle decides", func() bool { // also where others stand now
+		waitUntil(t, ctx, "the circle decides", func() bool { // retries until the circle commits the new era
 			return here.Node.ProposeEraNow(ctx, space, []ident.BoxID{here.Key.BoxID(), other.Key.BoxID()}) == nil
 		})
 		c.Mesh.Partition([]ident.BoxID{here.Key.BoxID()}) // before the third house has a copy
@@ -362,7 +368,8 @@ func TestEra_UnreplicatedWriteReportsOneCopy(t *testing.T) {
 	})
 }
 
-// TestNode_HasQuorumWithout: who asks is not counted, nor is who was not heard yet.
+// TestNode_HasQuorumWithout checks that the quorum counts neither the excluded box nor a box that
+// has not been heard from.
 func TestNode_HasQuorumWithout(t *testing.T) {
 	withCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitUntilAllVote(t, ctx, c.AllBoxes(), ident.CircleShard)

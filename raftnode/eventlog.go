@@ -13,7 +13,8 @@ import (
 	"redhen/raftnode/replica/replicadir"
 )
 
-// eventLogger tells people, by rows in the circle's diary, what has happened to their files at this box.
+// eventLogger writes events to the circle's event log that tell users what happened to their files
+// on this box.
 type eventLogger struct {
 	*nodeCore
 	proposer *entryProposer
@@ -21,10 +22,11 @@ type eventLogger struct {
 	pending pendingFileEvents
 }
 
-// maxLossEvents is how many rows of the diary name what a state has lost.
+// maxLossEvents is the maximum number of events that list the files lost from a state.
 const maxLossEvents = 20
 
-// checkLossReport counts the note of a replica that begins to run among Damaged, and has the diary tell of it, once.
+// checkLossReport handles the loss report, if there is one, of a replica that is starting. It adds
+// the report to the quarantined journals and writes it to the event log exactly once.
 func (dy *eventLogger) checkLossReport(rep *replica) {
 	if !replicadir.FileExists(dy.replicaDir.ShardPath(rep.Shard, statedir.SuffixLossReport)) {
 		return
@@ -35,7 +37,8 @@ func (dy *eventLogger) checkLossReport(rep *replica) {
 	dy.retryUntilReported(func(ctx context.Context) error { return dy.reportLoss(ctx, rep.Shard, when, lost) })
 }
 
-// retryUntilReported has the diary told something once the Node runs, in as many tries as that takes.
+// retryUntilReported calls report in the background once the Node is running, and retries until it
+// succeeds.
 func (dy *eventLogger) retryUntilReported(report func(context.Context) error) {
 	dy.spawn(func(ctx context.Context) {
 		select {
@@ -61,8 +64,9 @@ func (dy *eventLogger) reportLoss(ctx context.Context, shard ident.ShardID, when
 	return err
 }
 
-// reportUnsentWrites has the diary name to the owner what a damaged journal has lost: its keeper is told the number alone.
-// The diary needs the friends, who may be away for many starts: each says it under the same ID.
+// reportUnsentWrites writes an event that gives the owner the names of the files lost from a
+// corrupt journal. The keeper is only shown their number. Writing the event needs the other boxes,
+// which may be offline across many restarts, so every attempt uses the same command ID.
 func (dy *eventLogger) reportUnsentWrites(ctx context.Context, d QuarantinedJournal) error {
 	event := circlestate.FileEvent{Kind: circlestate.UnreplicatedWriteLost, Names: slices.Compact(slices.Sorted(slices.Values(d.LostNames)))}
 	if event.Names = slices.DeleteFunc(event.Names, func(name string) bool { return name == "" }); len(event.Names) == 0 {
@@ -75,8 +79,9 @@ func (dy *eventLogger) reportUnsentWrites(ctx context.Context, d QuarantinedJour
 	return err
 }
 
-// reportLevelUpgrade is told that a space has converted all its names, and has the diary tell its owner which got a
-// number. Every replica says so, under one ID.
+// reportLevelUpgrade is called when a space has converted all its names to format level 2. It
+// writes an event that tells the owner which names got a number appended. Every replica proposes
+// that event, with the same command ID.
 func (dy *eventLogger) reportLevelUpgrade(shard ident.ShardID, v catalog.View) {
 	dy.log.Info("space has switched", "shard", shard)
 	var event circlestate.RenumberedFilesEvent

@@ -11,10 +11,10 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// maxFileEventInterval is the longest pause between two rows of the diary that name files.
+// maxFileEventInterval is the longest pause between two events that list files.
 const maxFileEventInterval = 5 * time.Minute
 
-// pendingFileEvents is the names of files to which something happened, until the diary has them.
+// pendingFileEvents collects the names of affected files until they are written to the event log.
 type pendingFileEvents struct {
 	wake chan struct{}
 
@@ -22,6 +22,7 @@ type pendingFileEvents struct {
 	names map[fileEventKey][]string
 }
 
+// fileEventKey groups file names by what happened to the files and by the user to notify.
 type fileEventKey struct {
 	outcome circlestate.FileEventKind
 	account ident.AccountID
@@ -48,8 +49,9 @@ func (u *pendingFileEvents) drain() map[fileEventKey][]string {
 	return names
 }
 
-// run writes them into the diary: at once, and ever more seldom while more come, so
-// that a thousand photos do not push everything else out of it.
+// run writes the pending file events to the event log. It writes the first ones immediately and
+// slows down while more keep coming, so that a thousand photos do not push everything else out of
+// the log.
 func (dy *eventLogger) run(ctx context.Context) {
 	var began, last time.Time
 	for {

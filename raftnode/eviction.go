@@ -9,29 +9,32 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// evictionManager sees to copies that a keeper refuses, and to spaces that have none. The refusing box counts the hours of its
-// notices (this file); the planner asks who has all of a space, and who has anything (eviction_plan.go).
+// evictionManager handles copies that a keeper refuses to host, and spaces that have no copy. The
+// refusing box counts the hours of its notice periods (this file). The planner asks which boxes
+// have a complete copy of a space, and which have anything at all (eviction_plan.go).
 type evictionManager struct {
 	*nodeCore
 	proposer *entryProposer
 	reporter *statusReporter
 
-	// The planner's.
-	lastStatusQuery      time.Time             // the other boxes, last
-	stateSeenAtRosterLen map[ident.ShardID]int // a box had a state of the space when the roster was so long
+	// The following fields are owned by the planner.
+	lastStatusQuery      time.Time             // when the other boxes were last asked
+	stateSeenAtRosterLen map[ident.ShardID]int // roster length at which some box was last seen to have a state of the space
 }
 
-// noticeTickInterval is the step in which a notice runs.
+// noticeTickInterval is the step by which a notice period advances.
 const noticeTickInterval = 2 * time.Second
 
-// noticeProgress is what has passed of one notice and is not told to the circle yet.
+// noticeProgress is the elapsed part of one notice period that has not been reported to the circle
+// yet.
 type noticeProgress struct {
 	version uint64
 	elapsed time.Duration
 }
 
-// runNoticeTimers has the notices of this box run. It counts ticks and reads no clock. What a stop or a box that is apart does not
-// count makes a notice longer.
+// runNoticeTimers advances this box's notice periods until ctx ends. It counts ticks and reads no
+// clock. Time during which the box is stopped or partitioned is not counted, which makes the notice
+// period longer.
 func (ns *evictionManager) runNoticeTimers(ctx context.Context) {
 	progress := map[ident.AccountID]noticeProgress{}
 	ns.activity.poll(ctx, noticeTickInterval, func() bool {
@@ -45,7 +48,7 @@ func (ns *evictionManager) runNoticeTimers(ctx context.Context) {
 
 func (ns *evictionManager) advanceNotices(ctx context.Context, progress map[ident.AccountID]noticeProgress) {
 	var current, recorded map[ident.AccountID]circlestate.EvictionNotice
-	_ = ns.circle.ViewCircleState(func(v circlestate.View) error { // without a circle nobody is refused
+	_ = ns.circle.ViewCircleState(func(v circlestate.View) error { // without a circle, no user is refused
 		current, recorded = v.EvictionNotices(ns.cfg.Box), v.BoxSettings(ns.cfg.Box).EvictionNotices
 		return nil
 	})
@@ -53,7 +56,7 @@ func (ns *evictionManager) advanceNotices(ctx context.Context, progress map[iden
 	for who, n := range current {
 		r, known := progress[who]
 		switch {
-		case !known: // the next tick may be due already
+		case !known: // the next tick may already be due
 			r = noticeProgress{n.Version, -noticeTickInterval}
 		case len(n.CoveredReplicas) > 0 && !n.IsExpired():
 			r.elapsed += noticeTickInterval
@@ -61,14 +64,15 @@ func (ns *evictionManager) advanceNotices(ctx context.Context, progress map[iden
 		// mutant: a notice by the clock on the wall
 		hours := min(int64(max(r.elapsed, 0)/ns.cfg.NoticeHourLength), circlestate.NoticePeriodHours)
 		if hours > 0 || !n.IsRecorded(recorded[who]) {
-			r.elapsed = min(r.elapsed, r.elapsed%ns.cfg.NoticeHourLength) // whatever the answer: it may count without one
+			r.elapsed = min(r.elapsed, r.elapsed%ns.cfg.NoticeHourLength) // reset whatever the result, because the command may take effect without a reply
 			ns.proposeOnce(ctx, circlestate.Command{AdvanceNotice: &circlestate.AdvanceNotice{Account: who, IfVersion: n.Version, Hours: hours}})
 		}
 		progress[who] = r
 	}
 }
 
-// proposeOnce offers a command once; what is not done is found again at a later look.
+// proposeOnce proposes a command once and reports whether it succeeded. Whatever is left undone is
+// found again at a later check.
 func (ns *evictionManager) proposeOnce(ctx context.Context, c circlestate.Command) (done bool) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()

@@ -10,23 +10,25 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// evictionQueryInterval is the least time between two questions of the planner to all boxes.
+// evictionQueryInterval is the minimum time between two status queries from the planner to all
+// boxes.
 const evictionQueryInterval = 4 * time.Second
 
-// possiblyLostSpace is a space of which no box may have anything.
+// possiblyLostSpace is a space of which possibly no box has any data.
 type possiblyLostSpace struct {
 	circlestate.MarkSpaceLost
-	holders         []ident.BoxID         // placed, and in the circle
-	circlePlacement circlestate.Placement // of the circle's shard, which every member holds
-	rosterLen       int                   // the length of the roster
+	holders         []ident.BoxID         // boxes that are placed for the space and are in the circle
+	circlePlacement circlestate.Placement // placement of the circle shard, which every member holds
+	rosterLen       int
 }
 
-// annotateSpaces returns the spaces as the plan must know them: with the notices that are over, and the boxes that have all of what is
-// refused. Lost ones are left out, since there is nothing to copy from; the circle is told of them. asks: the boxes
-// are to be asked again.
+// annotateSpaces adds to the spaces what the planner needs for evictions: the notice periods that
+// have expired, and the boxes that have a complete copy of a refused space. It omits lost spaces,
+// because there is nothing to copy from, and reports newly lost ones to the circle. askAgain is
+// true if the boxes must be queried again.
 func (ns *evictionManager) annotateSpaces(ctx context.Context, boxes []placement.Box, spaces []placement.Space) (_ []placement.Space, askAgain bool) {
 	var suspects []possiblyLostSpace
-	_ = ns.circle.ViewCircleState(func(v circlestate.View) error { // the planner has just read it
+	_ = ns.circle.ViewCircleState(func(v circlestate.View) error { // the planner has just read the circle state
 		suspects = ns.findPossiblyLostSpaces(v, boxes)
 		spaces = slices.DeleteFunc(spaces, func(s placement.Space) bool { return v.IsSpaceLost(s.ID) })
 		markExpiredNotices(v, boxes, spaces)
@@ -50,8 +52,9 @@ func (ns *evictionManager) annotateSpaces(ctx context.Context, boxes []placement
 	return spaces, true
 }
 
-// markExpiredNotices tells each space at which boxes its notice is over. None is while a holder has yet to note its own as it holds:
-// by the copy that goes it may know that it need not begin again.
+// markExpiredNotices records in each space the boxes at which its notice period has expired. It
+// records none while a holder has yet to commit the current version of its own notice. That holder
+// may need the copy that would be removed in order to know that its notice period need not restart.
 func markExpiredNotices(v circlestate.View, boxes []placement.Box, spaces []placement.Space) {
 	unrecorded := map[int]bool{}
 	for _, b := range boxes {
@@ -71,14 +74,15 @@ func markExpiredNotices(v circlestate.View, boxes []placement.Box, spaces []plac
 	}
 }
 
-// boxesWithCompleteCopy returns the boxes whose placed replicas have every entry and every chunk, by the word of the leader.
+// boxesWithCompleteCopy returns the boxes whose placed replicas have every entry and every chunk,
+// according to the leader.
 func boxesWithCompleteCopy(answers []Status, s placement.Space) (complete []ident.BoxID) {
 	for _, st := range answers {
 		lead := st.shardStatus(s.ID)
 		for _, m := range lead.Members {
 			placed := slices.ContainsFunc(s.Replicas, func(r placement.Replica) bool {
-				// With fewer than three voters, an old voter permanently stands in for a new one that
-				// is placed at its box (see demoteOldReplica).
+				// With fewer than three voters, an old voter permanently stands in for a new one
+				// that is placed at its box (see demoteOldReplica).
 				return r.Box == m.Box && (r.ID == m.Replica || m.Voter && r.Role == placement.Voter)
 			})
 			if lead.IsLeader && !lead.Partitioned && placed && m.Online && m.IsComplete() {
@@ -89,7 +93,7 @@ func boxesWithCompleteCopy(answers []Status, s placement.Space) (complete []iden
 	return complete
 }
 
-// shardStatus is what a box says of one; zero where it says nothing.
+// shardStatus returns the box's status of one shard, or the zero value if it reported none.
 func (st Status) shardStatus(id ident.ShardID) (sh ShardStatus) {
 	if i := slices.IndexFunc(st.Shards, func(sh ShardStatus) bool { return sh.Shard == id }); i >= 0 {
 		sh = st.Shards[i]
@@ -121,7 +125,8 @@ func (ns *evictionManager) findPossiblyLostSpaces(v circlestate.View, boxes []pl
 	return list
 }
 
-// declareLostIfNoState declares a space lost when all its holders have answered and no box has a state of it.
+// declareLostIfNoState declares a space lost if all its holders have answered and no box has a
+// state of it.
 func (ns *evictionManager) declareLostIfNoState(ctx context.Context, d possiblyLostSpace, answers []Status) {
 	silent := func(box ident.BoxID) bool {
 		return !slices.ContainsFunc(answers, func(st Status) bool { return st.Box == box })
@@ -136,8 +141,8 @@ func (ns *evictionManager) declareLostIfNoState(ctx context.Context, d possiblyL
 			continue
 		}
 		mayExist = true
-		// A box that has not taken its place in the circle yet is about to retire its replicas, so
-		// the space must be checked again.
+		// A box that has not taken its place in the circle yet is about to turn its replicas into
+		// branches, so the space must be checked again.
 		if slices.Contains(d.holders, st.Box) && st.shardStatus(ident.CircleShard).Replica == d.circlePlacement.ReplicaIDAt(st.Box) {
 			ns.stateSeenAtRosterLen[d.Space] = d.rosterLen
 		}
@@ -147,7 +152,8 @@ func (ns *evictionManager) declareLostIfNoState(ctx context.Context, d possiblyL
 	}
 }
 
-// evictLastCopies has the last copies of a space go, whose notices are over and which none of the boxes takes.
+// evictLastCopies removes the last copies of a space whose notice periods have expired and which
+// none of the boxes will take.
 func (ns *evictionManager) evictLastCopies(ctx context.Context, boxes []placement.Box, spaces []placement.Space, id ident.ShardID, version uint64) {
 	s := spaces[slices.IndexFunc(spaces, func(s placement.Space) bool { return s.ID == id })]
 	lose := circlestate.MarkSpaceLost{Space: s.ID, IfVersion: version, Evicted: true}

@@ -14,7 +14,8 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// refusalFixture is three houses that have a photo of a's keeper.
+// refusalFixture is a circle of three houses that all hold a space of box a's keeper. The space
+// contains one photo.
 type refusalFixture struct {
 	*testing.T
 	ctx    context.Context
@@ -32,6 +33,7 @@ func withRefusalFixture(t *testing.T, level uint64, fn func(refusalFixture)) {
 	})
 }
 
+// setRefusing makes the named boxes refuse, or stop refusing, to host the spaces of box a's keeper.
 func (r refusalFixture) setRefusing(refuse bool, boxes ...string) {
 	for _, name := range boxes {
 		mustSucceed(r.T, r.circle.Box(name).UpdateSettings(r.ctx, func(s *circlestate.BoxSettings) {
@@ -42,6 +44,7 @@ func (r refusalFixture) setRefusing(refuse bool, boxes ...string) {
 	}
 }
 
+// markNoticeRead records that the owner of the space has read the refusals of the named boxes.
 func (r refusalFixture) markNoticeRead(boxes ...string) {
 	for _, name := range boxes {
 		read := circlestate.MarkNoticeRead{Box: r.circle.Box(name).Key.BoxID(), Account: r.circle.Box("a").Account}
@@ -109,7 +112,9 @@ func TestRefusal_KeepsCopyUntilReplacementIsComplete(t *testing.T) {
 	})
 }
 
-// The only willing house is given up, wrongly. Whether or not the person has begun anew, it brings everything back.
+// TestLostSpace_RestoredByReturningBox wrongly declares the only house that hosts a space lost.
+// When that house rejoins, it must restore all files, whether or not the owner has reset the space
+// in the meantime.
 func TestLostSpace_RestoredByReturningBox(t *testing.T) {
 	for name, reset := range map[string]bool{"still lost": false, "begun anew": true} {
 		t.Run(name, func(t *testing.T) {
@@ -122,7 +127,7 @@ func TestLostSpace_RestoredByReturningBox(t *testing.T) {
 				token, err := a.Node.Space(r.space).ReadToken(r.ctx)
 				mustSucceed(r.T, err)
 				c.Stop()
-				r.setRefusing(false, "a") // too late: its replica stays empty
+				r.setRefusing(false, "a") // too late: a's replica stays empty
 				if err := a.Node.ResetLostSpace(r.ctx, r.space); !errors.Is(err, raftnode.ErrSpaceNotLost) {
 					r.Errorf("begin anew while c is only away: %v", err)
 				}
@@ -158,7 +163,9 @@ func (r refusalFixture) resetAndCheckSpace(at *raftnodetest.Box, token raftnode.
 	}
 }
 
-// Two keepers refuse, the third house burns on the last day: the notice that said "one house is left" takes no last copy.
+// TestRefusal_HouseLossRestartsNoticePeriod has two keepers refuse a space, and destroys the third
+// house near the end of the notice period. That notice assumed that one house would remain, so it
+// must not evict the last copy.
 func TestRefusal_HouseLossRestartsNoticePeriod(t *testing.T) {
 	withRefusalFixture(t, 2, func(r refusalFixture) {
 		r.setRefusing(true, "a", "b")
@@ -172,8 +179,9 @@ func TestRefusal_HouseLossRestartsNoticePeriod(t *testing.T) {
 	})
 }
 
-// A house that returns right after a takeover is placed under a new replica ID, while its old
-// replica goes on voting. That replica is a complete copy, so a refused one elsewhere may go.
+// TestRefusal_CountsVoterThatStandsInForPlacedReplica covers a house that returns right after a
+// takeover. The house is placed under a new replica ID while its old replica keeps voting. The old
+// replica is a complete copy, so a refused copy elsewhere may be evicted.
 func TestRefusal_CountsVoterThatStandsInForPlacedReplica(t *testing.T) {
 	withSpaceFixture(t, "a b", 2, func(f spaceFixture) {
 		a, b := f.circle.Box("a"), f.circle.Box("b")

@@ -16,23 +16,26 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// ProposeWithoutLevelCheck proposes as a box does that took the level from a branch.
+// ProposeWithoutLevelCheck proposes a command without the local check of the format level. A box
+// that took its level from a branch would do the same.
 func (n *Node) ProposeWithoutLevelCheck(ctx context.Context, c circlestate.Command) error {
 	_, err := n.proposer.proposeAndWait(ctx, ident.CircleShard, entry.CommandKey(c.ID), entry.Entry{Kind: entry.KindCommand, Body: wire.MustMarshal(c)})
 	return err
 }
 
-// ShardFileNames returns the names of a shard's states, notes and journals.
+// ShardFileNames returns the names of a shard's state databases, auxiliary state files and
+// journals.
 func (n *Node) ShardFileNames(shard ident.ShardID) []string {
 	states, _ := vfs.OS{}.ReadDir(filepath.Join(n.cfg.Dir, "shards"))
-	for _, b := range n.branches.all() { // open, whether it has a name or not
+	for _, b := range n.branches.all() { // includes open branches whose file was already removed
 		states = append(states, filepath.Base(b.path))
 	}
 	journals, _ := n.cfg.FS.ReadDir(filepath.Join(n.cfg.Dir, statedir.JournalsDir))
 	return slices.DeleteFunc(append(states, journals...), func(name string) bool { return !strings.HasPrefix(name, shard.String()) })
 }
 
-// InjectStrayRecord has the state of a shard get a record that no entry brought, as by a fault of the memory. The box is down.
+// InjectStrayRecord adds a record to a replica's state that no log entry produced, as a memory
+// fault might. The box must be stopped.
 func InjectStrayRecord(dir string, shard ident.ShardID, id ident.ReplicaID) error {
 	path := StatePath(dir, shard, id)
 	old, err := kv.Open(path)
@@ -57,14 +60,14 @@ func InjectStrayRecord(dir string, shard ident.ShardID, id ident.ReplicaID) erro
 	return errors.Join(err, next.Close(), old.Replace(path+".rebuilt"))
 }
 
-// HasRaftMessages reports whether a frame has messages of raft.
+// HasRaftMessages reports whether an encoded frame contains Raft messages.
 func HasRaftMessages(b []byte) bool {
 	f, err := decodeFrame(b)
 	return err == nil && len(f.Raft) > 0
 }
 
-// HasRaftMessagesForShard reports whether a frame has a raft message of the shard. With snapshotsOnly, other
-// messages do not count.
+// HasRaftMessagesForShard reports whether an encoded frame contains a Raft message for the shard.
+// If snapshotsOnly is set, only snapshot messages count.
 func HasRaftMessagesForShard(b []byte, shard ident.ShardID, snapshotsOnly bool) bool {
 	f, _ := decodeFrame(b) // a frame that does not decode has no messages
 	return slices.ContainsFunc(f.Raft, func(rm raftMessage) bool {

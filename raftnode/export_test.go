@@ -21,21 +21,22 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// ProposeRaw has the leader here propose an entry of any kind and body.
+// ProposeRaw proposes an entry of any kind and body. The node must be the shard's leader.
 func (n *Node) ProposeRaw(shard ident.ShardID, kind uint8, body []byte) error {
 	done := make(chan error, 1)
 	n.loopQueue.put(func() { done <- n.loop.propose(shard, n.cfg.Box, entry.Entry{Kind: entry.Kind(kind), Body: body}) })
 	return <-done
 }
 
-// CommitWriteDirectly has a write committed as if its first answer had been lost.
+// CommitWriteDirectly commits a write without going through the outbox. Calling it twice simulates
+// a retry after a lost response.
 func (n *Node) CommitWriteDirectly(ctx context.Context, shard ident.ShardID, w catalog.Write) (catalog.Outcome, error) {
 	res, err := n.commitWriteForTest(ctx, shard, w, nil)
 	return res.Write, err
 }
 
-// CommitWriteWithHolders has a write committed by the word that its bytes are at the first boxes of
-// the voters, and returns in how many houses it is kept by that.
+// CommitWriteWithHolders commits a write whose entry claims that the first holderCount voters hold
+// its chunks. It returns the number of houses in which the write is reported as durable.
 func (n *Node) CommitWriteWithHolders(ctx context.Context, shard ident.ShardID, w catalog.Write, holderCount int) (int, error) {
 	res, err := n.commitWriteForTest(ctx, shard, w, n.replicas.get(shard).Members().Voters()[:holderCount])
 	if err == nil && res.Write.Status != catalog.Done {
@@ -52,17 +53,17 @@ func (n *Node) commitWriteForTest(ctx context.Context, shard ident.ShardID, w ca
 	return n.proposer.proposeAndWait(ctx, shard, entry.WriteKey(w.ID), entry.Entry{Kind: entry.KindWrite, Body: body, ChunkHolders: holders})
 }
 
-// PauseLoop stops the loop for a while, as if the whole box had been put to sleep.
+// PauseLoop blocks the Raft loop for d, as if the whole box were suspended.
 func (n *Node) PauseLoop(d time.Duration) { n.loopQueue.put(func() { time.Sleep(d) }) }
 
-// StallApply has nothing applied to a replica's state until the returned function is called.
+// StallApply stops a replica from applying entries until the returned function is called.
 func (n *Node) StallApply(shard ident.ShardID) (resume func()) {
 	stalled := make(chan struct{})
 	n.replicas.get(shard).applyQueue.put(func() { <-stalled })
 	return func() { close(stalled) }
 }
 
-// WakeReplicaSilently wakes the replica here and tells nobody.
+// WakeReplicaSilently wakes the local replica without notifying its peers.
 func (n *Node) WakeReplicaSilently(shard ident.ShardID) {
 	done := make(chan struct{})
 	n.loopQueue.put(func() {
@@ -74,24 +75,24 @@ func (n *Node) WakeReplicaSilently(shard ident.ShardID) {
 	<-done
 }
 
-// ProposeEraNow has the circle decide that a space goes on from the replica here, without
-// waiting until it has had no leader for long.
+// ProposeEraNow proposes to the circle that a space begin a new era from the local replica. It
+// skips the usual wait for the space to be leaderless.
 func (n *Node) ProposeEraNow(ctx context.Context, space ident.ShardID, voters []ident.BoxID) error {
 	return n.eras.proposeEra(ctx, n.replicas.get(space), voters, nil)
 }
 
-// StopReplica stops the replica here.
+// StopReplica stops the local replica with the given error.
 func (n *Node) StopReplica(shard ident.ShardID, why error) { n.replicas.get(shard).fail(why) }
 
-// IsInJointConfig reports whether the members are being changed, by what the replica here has
-// applied: then the old voters are needed, too.
+// IsInJointConfig reports whether the local replica has applied a joint configuration, in which the
+// outgoing voters are still needed for a quorum.
 func (n *Node) IsInJointConfig(shard ident.ShardID) bool {
 	rep := n.replicas.get(shard)
 	return rep != nil && rep.Members().IsJoint()
 }
 
-// NeededChunks returns the chunks that something on this box needs and must be here. What
-// an entry needs that is not applied yet may still have to come.
+// NeededChunks returns the chunks that this box references and must have on disk. It omits the
+// chunks of unapplied entries, which may not have arrived yet.
 func (n *Node) NeededChunks(ctx context.Context) (map[chunk.Hash]bool, error) {
 	needed := map[chunk.Hash]bool{}
 	visit := func(h chunk.Hash) { needed[h] = true }
@@ -105,7 +106,8 @@ func (n *Node) NeededChunks(ctx context.Context) (map[chunk.Hash]bool, error) {
 	return needed, err
 }
 
-// NeededChunksExceptJournals returns the chunks that garbage collection keeps for anything but a write that waits.
+// NeededChunksExceptJournals returns the chunks that garbage collection keeps for any reason other
+// than an uncommitted write in a journal.
 func (n *Node) NeededChunksExceptJournals(ctx context.Context) (map[chunk.Hash]bool, error) {
 	uses, needed := map[chunk.Hash]int{}, map[chunk.Hash]bool{}
 	err := errors.Join(n.gcRoots.visitNeededChunks(ctx, func(h chunk.Hash) { uses[h]++ }), n.gcRoots.visitPendingWriteChunks(ctx, func(h chunk.Hash) { uses[h]-- }))
@@ -115,8 +117,8 @@ func (n *Node) NeededChunksExceptJournals(ctx context.Context) (map[chunk.Hash]b
 	return needed, err
 }
 
-// InterruptTakeover does so many steps of a takeover and leaves it there, as a power
-// cut would. It returns how many there are.
+// InterruptTakeover performs the given number of steps of a takeover and then stops, as a power cut
+// would. It returns the total number of steps.
 func (n *Node) InterruptTakeover(ctx context.Context, lost []ident.BoxID, sign func(circlestate.View) (roster.Change, error), steps int) (int, error) {
 	g, err := n.eras.checkTakeover(ctx, lost)
 	if err != nil {
@@ -132,7 +134,8 @@ func (n *Node) InterruptTakeover(ctx context.Context, lost []ident.BoxID, sign f
 	return n.runStepsThenHang(ctx, g.rep, n.recovery.EraSteps(g.rep.Replica, note), steps)
 }
 
-// InterruptRejoin does so many steps of coming home and leaves it there, as a power cut would. It returns how many there are.
+// InterruptRejoin performs the given number of steps of a rejoin and then stops, as a power cut
+// would. It returns the total number of steps.
 func (n *Node) InterruptRejoin(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID, steps int) (int, error) {
 	if err := n.stateTransfer.fetchPeerState(ctx, ident.CircleShard, boxes, id); err != nil {
 		return 0, err
@@ -141,7 +144,7 @@ func (n *Node) InterruptRejoin(ctx context.Context, id ident.ReplicaID, boxes []
 	return n.runStepsThenHang(ctx, rep, n.recovery.RejoinSteps(rep.Replica, id), steps)
 }
 
-// StatePath is where a box keeps the state of a replica.
+// StatePath returns the path of a replica's state file in the state directory dir.
 func StatePath(dir string, shard ident.ShardID, id ident.ReplicaID) string {
 	return replicaDirIn(dir).Replica(shard, id).Path
 }
@@ -150,14 +153,14 @@ func replicaDirIn(dir string) *replicadir.Folder {
 	return &replicadir.Folder{Dir: filepath.Join(dir, statedir.ShardsDir)}
 }
 
-// UndoTakeoverRenames has the disk of a box that is down forget the last changes of names of a takeover: the state has its old
-// number again, and the note stands.
+// UndoTakeoverRenames simulates a disk that lost the last directory operations of a takeover. The
+// state file gets its old replica ID back, and the era file exists again. The box must be stopped.
 func UndoTakeoverRenames(dir string, shard ident.ShardID, old, now ident.ReplicaID, era uint64) error {
 	note := recovery.EraIntent{OldID: old, NewID: now, Era: era}
 	return errors.Join(os.Rename(StatePath(dir, shard, now), StatePath(dir, shard, old)), atomicfile.Replace(replicaDirIn(dir).ShardPath(shard, statedir.SuffixPendingEra), wire.MustMarshal(note)))
 }
 
-// WouldVouchFor reports whether the box vouches for a replica of another one.
+// WouldVouchFor reports whether this box vouches for the replica id of the box from.
 func (n *Node) WouldVouchFor(ctx context.Context, shard ident.ShardID, from ident.BoxID, id ident.ReplicaID) bool {
 	rep, q := n.replicas.get(shard), vouchRequest{Shard: shard, Replica: id, WantVouch: true}
 	done := make(chan vouchReply, 1)
@@ -166,8 +169,8 @@ func (n *Node) WouldVouchFor(ctx context.Context, shard ident.ShardID, from iden
 	return r.Verdict >= verdictResponderSawAll && n.repairer.vouch(ctx, rep, from, q, r).Vouched
 }
 
-// InterruptMerge does so many steps of giving way, as the box's next start would, and
-// leaves it there. It returns how many there are.
+// InterruptMerge performs the given number of steps of a merge, as the box's next start would, and
+// then stops. It returns the total number of steps.
 func InterruptMerge(cfg Config, steps int) (int, error) {
 	n, err := newNode(cfg)
 	if err != nil {
@@ -185,7 +188,8 @@ func InterruptMerge(cfg Config, steps int) (int, error) {
 	return len(all), err
 }
 
-// InterruptDivergenceRecovery does so many steps of going on with the state of another box, and leaves it there. It returns how many there are.
+// InterruptDivergenceRecovery performs the given number of steps of replacing a diverged state with
+// that of another box, and then stops. It returns the total number of steps.
 func (n *Node) InterruptDivergenceRecovery(ctx context.Context, shard ident.ShardID, from ident.BoxID, steps int) (int, error) {
 	rep := n.replicas.get(shard)
 	p := recovery.RestartPoint{ID: rep.ID, Term: distantTerm(rep.LastLogPosition().Term), StatePath: n.replicaDir.ShardPath(shard, statedir.SuffixPeerState)}
@@ -195,7 +199,8 @@ func (n *Node) InterruptDivergenceRecovery(ctx context.Context, shard ident.Shar
 	return n.runStepsThenHang(ctx, rep, n.recovery.DivergedSteps(rep.Replica, p), steps)
 }
 
-// runStepsThenHang ends a replica, which gets no further than so many of the steps until the box ends.
+// runStepsThenHang ends a replica, runs the given number of steps from all, and blocks the rest
+// until the node stops. It returns the total number of steps.
 func (n *Node) runStepsThenHang(ctx context.Context, rep *replica, all []func() error, steps int) (int, error) {
 	return len(all), callOnAndAwait(ctx, n.loopQueue, func(done func(error)) {
 		n.lifecycle.endReplica(rep, endOptions{steps: func() error {

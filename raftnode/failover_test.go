@@ -12,7 +12,8 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// wanFixture is houses at a round trip of 100 ms, on lines whose streams notice as late as real ones that the other end is gone.
+// wanFixture is a circle whose houses are a round trip of 100 ms apart. Its streams take as long as
+// real ones to notice that the peer is gone.
 type wanFixture struct {
 	*testing.T
 	ctx          context.Context
@@ -33,13 +34,14 @@ func withWANFixture(t *testing.T, houses, copies int, test func(*wanFixture)) {
 	})
 }
 
-// leaderAndOthers returns the box that leads the space, and the others.
+// leaderAndOthers returns the box that leads the space, and all other boxes.
 func (f *wanFixture) leaderAndOthers() (leader *raftnodetest.Box, others []*raftnodetest.Box) {
 	leader = waitForLeader(f.T, f.ctx, f.circle, f.space)
 	return leader, slices.DeleteFunc(f.circle.AllBoxes(), func(b *raftnodetest.Box) bool { return b == leader })
 }
 
-// timedPut writes a new file, which must be kept in more than one house, and returns how long that took.
+// timedPut writes a new file and returns how long the write took. The write must be durable in more
+// than one house.
 func (f *wanFixture) timedPut(at *raftnodetest.Box, size int) time.Duration {
 	f.Helper()
 	f.filesWritten++
@@ -50,12 +52,13 @@ func (f *wanFixture) timedPut(at *raftnodetest.Box, size int) time.Duration {
 	return time.Since(began)
 }
 
-// raftTermsAt returns that of the space and that of the circle's shard.
+// raftTermsAt returns the Raft terms of the space and of the circle shard at a box.
 func (f *wanFixture) raftTermsAt(at *raftnodetest.Box) [2]uint64 {
 	return [2]uint64{shardStatusAt(f.T, f.ctx, at, f.space).Term, shardStatusAt(f.T, f.ctx, at, ident.CircleShard).Term}
 }
 
-// Rule: when the leader's house falls silent, a write at any other is kept in two houses within 2.5 s as a rule, and always within 4.
+// TestFailover_SilentLeaderIsReplacedQuickly partitions the leader's house. A write at any other
+// house must become durable in two houses within 2.5 s in the median, and always within 4 s.
 func TestFailover_SilentLeaderIsReplacedQuickly(t *testing.T) {
 	for _, tc := range []struct {
 		name                 string
@@ -103,9 +106,10 @@ func TestFailover_SilentLeaderIsReplacedQuickly(t *testing.T) {
 	}
 }
 
-// Rule: a large file, which goes to one other house first, does not wait for one that is silent.
+// TestFailover_LargeFileBypassesSilentHouse checks that a large file, which is sent to only one
+// other house at first, does not wait for a house that has stopped responding.
 func TestFailover_LargeFileBypassesSilentHouse(t *testing.T) {
-	for i := range 2 { // one of them is the nearer
+	for i := range 2 { // one of the two is the preferred target
 		withWANFixture(t, 3, 3, func(f *wanFixture) {
 			leader, others := f.leaderAndOthers()
 			f.circle.Mesh.Partition([]ident.BoxID{others[i].Key.BoxID()})
@@ -118,7 +122,8 @@ func TestFailover_LargeFileBypassesSilentHouse(t *testing.T) {
 	}
 }
 
-// Rule: nor do a barrier, or the question how all boxes are, wait for a house that is silent.
+// TestFailover_BarrierAndStatusSkipSilentHouse checks that neither a barrier nor a status query to
+// all boxes waits long for a house that has stopped responding.
 func TestFailover_BarrierAndStatusSkipSilentHouse(t *testing.T) {
 	withWANFixture(t, 3, 3, func(f *wanFixture) {
 		leader, others := f.leaderAndOthers()
@@ -134,7 +139,8 @@ func TestFailover_BarrierAndStatusSkipSilentHouse(t *testing.T) {
 	})
 }
 
-// Rule: a card that stalls for three seconds causes no election, whoever waits for it: the log, the state, or the loop itself.
+// TestFailover_BriefDiskStallCausesNoElection checks that a disk that stalls for three seconds
+// causes no election, whether it blocks the log, the applier or the Raft loop.
 func TestFailover_BriefDiskStallCausesNoElection(t *testing.T) {
 	withWANFixture(t, 3, 3, func(f *wanFixture) {
 		leader, others := f.leaderAndOthers()
@@ -142,7 +148,7 @@ func TestFailover_BriefDiskStallCausesNoElection(t *testing.T) {
 		for round := range 8 {
 			slow := []*raftnodetest.Box{leader, others[0]}[round%2]
 			if f.timedPut(leader, 100); round%4 >= 2 {
-				time.Sleep(5 * time.Second) // it sleeps
+				time.Sleep(5 * time.Second) // lets the shard go to sleep
 			}
 			time.Sleep(time.Duration(round) * 130 * time.Millisecond)
 			time.AfterFunc(3*time.Second, slow.Disk.StallSyncs())
@@ -159,7 +165,8 @@ func TestFailover_BriefDiskStallCausesNoElection(t *testing.T) {
 	})
 }
 
-// Rule: a leader whose card hangs for good is replaced, though its box gives signs.
+// TestFailover_LeaderWithHungDiskIsReplaced checks that a leader whose disk hangs indefinitely is
+// replaced, although its box still sends keepalives.
 func TestFailover_LeaderWithHungDiskIsReplaced(t *testing.T) {
 	for name, hang := range map[string]func(*raftnodetest.Box) (resume func()){
 		"the log": func(b *raftnodetest.Box) func() { return b.Disk.StallSyncs() },
@@ -183,7 +190,9 @@ func TestFailover_LeaderWithHungDiskIsReplaced(t *testing.T) {
 	}
 }
 
-// Rule: a box that alone has lost the leader takes it from nobody else, and a line whose queue fills up loses it for nobody.
+// TestFailover_ReachableLeaderIsNotReplaced checks that a single follower that loses contact with
+// the leader does not depose it. A growing queue on the leader's uplink must not cause an election
+// either.
 func TestFailover_ReachableLeaderIsNotReplaced(t *testing.T) {
 	withWANFixture(t, 3, 3, func(f *wanFixture) {
 		leader, others := f.leaderAndOthers()

@@ -16,9 +16,10 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// The line between two houses comes and goes for five minutes, while people at both write
-// and look. Nothing is lost or there twice, no file that somebody has seen goes away again, and the boxes
-// say no more to each other than what is new costs.
+// TestFlappingLink_LosesNothingAndBoundsTraffic repeatedly cuts and restores the link between two
+// houses for five minutes, while users at both write and list files. No file may be lost or
+// duplicated, and a file that was listed must never disappear. The traffic between the boxes must
+// stay proportional to the new data.
 func TestFlappingLink_LosesNothingAndBoundsTraffic(t *testing.T) {
 	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		a, b := c.Box("a"), c.Box("b")
@@ -58,7 +59,8 @@ func TestFlappingLink_LosesNothingAndBoundsTraffic(t *testing.T) {
 	})
 }
 
-// writeAndCheckListing writes a file, twice a second, and looks whether all is there that was.
+// writeAndCheckListing writes a file twice a second until stop is closed, and checks each time that
+// no file has disappeared from the listing. It returns the number of files written.
 func writeAndCheckListing(t *testing.T, ctx context.Context, at *raftnodetest.Box, space ident.ShardID, stop <-chan struct{}) (n int) {
 	seen := map[string]bool{}
 	for ; ; n++ {

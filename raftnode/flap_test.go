@@ -14,8 +14,9 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// A slow line that loses much comes and goes, and somebody looks all the time, as a program does that keeps a folder
-// like the space: what it has seen once it would remove, if it were gone for a moment.
+// TestFlappingLink_ListedFilesNeverDisappear repeatedly cuts and restores a slow, lossy link while
+// clients poll the listing. A two-way sync client would delete its copy of a file that is missing
+// from even one listing.
 func TestFlappingLink_ListedFilesNeverDisappear(t *testing.T) {
 	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitUntilAllVote(t, ctx, c.AllBoxes(), ident.CircleShard)
@@ -30,16 +31,17 @@ func TestFlappingLink_ListedFilesNeverDisappear(t *testing.T) {
 		}
 		for i := range 6 {
 			c.Mesh.Partition([]ident.BoxID{c.Box("a").Key.BoxID()})
-			time.Sleep(6 * time.Second) // both are apart
+			time.Sleep(6 * time.Second) // both boxes notice the partition
 			c.Mesh.Heal()
-			time.Sleep(time.Duration(i+1) * 500 * time.Millisecond) // a leader is found, and heard of what was decided or not
+			time.Sleep(time.Duration(i+1) * 500 * time.Millisecond) // a leader is elected; its commits may or may not arrive
 		}
 		close(stop)
 		users.Wait()
 	})
 }
 
-// writeWithoutWaiting writes a file three times a second, and waits for no answer.
+// writeWithoutWaiting starts a write three times a second, without waiting for earlier writes,
+// until stop is closed.
 func writeWithoutWaiting(t *testing.T, ctx context.Context, at *raftnodetest.Box, space ident.ShardID, stop <-chan struct{}) {
 	var writes sync.WaitGroup
 	defer writes.Wait()
@@ -58,8 +60,9 @@ func writeWithoutWaiting(t *testing.T, ctx context.Context, at *raftnodetest.Box
 	}
 }
 
+// pollListing lists the root folder until stop is closed, and fails the test if a file disappears.
 func pollListing(t *testing.T, ctx context.Context, at *raftnodetest.Box, space ident.ShardID, stop <-chan struct{}) {
-	seen := map[string]time.Time{} // when first
+	seen := map[string]time.Time{} // when each name was first listed
 	for began := time.Now(); ; {
 		select {
 		case <-stop:
@@ -81,6 +84,7 @@ func pollListing(t *testing.T, ctx context.Context, at *raftnodetest.Box, space 
 	}
 }
 
+// listedNamesAt returns the names that a box lists in the root folder of a space.
 func listedNamesAt(t *testing.T, ctx context.Context, at *raftnodetest.Box, space ident.ShardID) map[string]bool {
 	names := map[string]bool{}
 	list, err := at.Node.Space(space).List(ctx, "", "", 10_000)

@@ -10,8 +10,8 @@ import (
 	"redhen/provision/testtier"
 )
 
-// TestGC_RemovesExactlyTheGarbage: whatever people do and boxes suffer, no chunk goes that
-// something at its box needs; and in the end all garbage goes.
+// TestGC_RemovesExactlyTheGarbage runs random user operations and faults. Garbage collection must
+// never remove a chunk that its box needs, and must eventually remove all other chunks.
 func TestGC_RemovesExactlyTheGarbage(t *testing.T) {
 	seeds, steps := cmp.Or(*seedsFlag, 4), 25
 	if !testtier.Long {

@@ -19,19 +19,20 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// TestGC_KeepsChunksOfPendingWrites: what only a journal names, or only an entry of the log
-// that is not applied, stays, however long it waits.
+// TestGC_KeepsChunksOfPendingWrites checks that a chunk stays for any length of time if only a
+// journal or an unapplied log entry references it.
 func TestGC_KeepsChunksOfPendingWrites(t *testing.T) {
 	t.Run("journal", func(t *testing.T) { withGCScenario(t, 5, func(w *gcScenario) { w.checkJournalProtectsChunks() }) })
 	t.Run("log", func(t *testing.T) { withGCScenario(t, 6, func(w *gcScenario) { w.checkLogProtectsChunks() }) })
 }
 
-// checkJournalProtectsChunks has box a keep a write that it does not even offer, because another
-// is before it and its house is away. (Offering a write rescues its chunks.)
+// checkJournalProtectsChunks has box a store a write in its journal without ever proposing it. The
+// write depends on an earlier one, and the house that holds the space is offline. Proposing the
+// write would itself rescue its chunks from garbage collection.
 func (w *gcScenario) checkJournalProtectsChunks() {
 	a, c := w.circle.Box("a"), w.circle.Box("c")
 	if _, err := a.Stat(w.ctx, w.singleCopySpace, ""); err != nil {
-		w.Fatal(err) // it must know where the space lies
+		w.Fatal(err) // a must know which box holds the space
 	}
 	data := randomBytes(200, 50_000)
 	content, err := a.Node.Space(w.singleCopySpace).Upload(w.ctx, bytes.NewReader(data))
@@ -66,8 +67,8 @@ func (w *gcScenario) checkJournalProtectsChunks() {
 	mustGet(w.T, w.ctx, c, w.singleCopySpace, "waits", data)
 }
 
-// checkLogProtectsChunks has a box that does not lead be slow to apply what it has in its log, longer than the lease
-// lasts that it gave for the bytes.
+// checkLogProtectsChunks stalls a follower's applier for longer than the lease that the follower
+// granted on a write's chunks.
 func (w *gcScenario) checkLogProtectsChunks() {
 	a := waitForLeader(w.T, w.ctx, w.circle, w.replicatedSpace)
 	others := slices.DeleteFunc(slices.Clone(w.circle.AllBoxes()), func(o *raftnodetest.Box) bool { return o == a })
@@ -75,7 +76,7 @@ func (w *gcScenario) checkLogProtectsChunks() {
 	data := randomBytes(201, 50_000)
 	resume := sync.OnceFunc(b.Node.StallApply(w.replicatedSpace))
 	defer resume()
-	w.circle.Mesh.Partition([]ident.BoxID{offline.Key.BoxID()}) // a write is only brought to as many as decide it
+	w.circle.Mesh.Partition([]ident.BoxID{offline.Key.BoxID()}) // makes b the target, as chunks go only to a majority
 	mustPut(w.T, w.ctx, a, w.replicatedSpace, "slow", data)
 	w.circle.Mesh.Heal()
 	if !hasChunkOnDisk(b, chunk.Sum(data)) {
@@ -92,15 +93,15 @@ func (w *gcScenario) checkLogProtectsChunks() {
 	mustGet(w.T, w.ctx, b, w.replicatedSpace, "slow", data)
 }
 
-// hasSentSnapshot reports whether a box sent a snapshot of a space.
+// hasSentSnapshot reports whether a box has logged that it is sending a snapshot of the space.
 func hasSentSnapshot(c *raftnodetest.Circle, b *raftnodetest.Box, space ident.ShardID) bool {
 	return slices.ContainsFunc(c.Logs.Find(b.Name, "sending snapshot"), func(l raftnodetest.LogLine) bool {
 		return strings.Contains(l.Attrs, space.String())
 	})
 }
 
-// TestGC_BlockedBySnapshotsAndMissingChunks: no sweep while a snapshot is on its way from here or to
-// here, nor while this box owes chunks.
+// TestGC_BlockedBySnapshotsAndMissingChunks checks that garbage collection does not run on a box
+// that is sending or receiving a snapshot, or that is missing chunks.
 func TestGC_BlockedBySnapshotsAndMissingChunks(t *testing.T) {
 	cfg := raftnodetest.Config{RetainedLogEntries: 4, CompactionThreshold: 8}
 	withThreeHouses(t, cfg, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
@@ -109,7 +110,7 @@ func TestGC_BlockedBySnapshotsAndMissingChunks(t *testing.T) {
 		for i := range 60 {
 			mustPut(t, ctx, c.Box("a"), space, fmt.Sprint("f", i), randomBytes(byte(i), 40_000))
 		}
-		time.Sleep(10 * time.Second) // the log is cut
+		time.Sleep(10 * time.Second) // lets the log be compacted
 		c.Logs.Reset()
 		c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 300 * time.Millisecond})
 		if err := late.Start(); err != nil {

@@ -22,27 +22,27 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// gcScenario is a random run of three boxes that sweep every minute, and remove what
-// nothing has needed for three.
+// gcScenario is a random run of three boxes that collect garbage every minute. They remove chunks
+// that have been unreferenced for three minutes.
 type gcScenario struct {
 	*testing.T
 	ctx             context.Context
 	circle          *raftnodetest.Circle
 	rng             *rand.Rand
-	clockOffset     time.Duration  // of the clocks on the wall of all boxes
-	replicatedSpace ident.ShardID  // at all three boxes
-	singleCopySpace ident.ShardID  // at box c alone
-	contentByName   map[string]int // names that were written, and with which content
-	firstViolation  error          // the first thing that was needed and not there
+	clockOffset     time.Duration  // how far all wall clocks are ahead
+	replicatedSpace ident.ShardID  // held by all three boxes
+	singleCopySpace ident.ShardID  // held by box c only
+	contentByName   map[string]int // the content index of each name written
+	firstViolation  error          // the first needed chunk that was missing
 }
 
 const (
 	day             = 24 * time.Hour
 	numFileContents = 6
-	gcWaitTime      = 14 * time.Minute // longer than anything may wait, offered snapshots too
+	gcWaitTime      = 14 * time.Minute // longer than any grace period, including that of snapshots
 )
 
-// fileContent is one of a few contents, so that they come again and share chunks.
+// fileContent returns one of a few fixed contents, so that files repeat and share chunks.
 func fileContent(i int) []byte {
 	return append(randomBytes(byte(i), 40_000), randomBytes(99, 2<<20)...)[:40_000+i%2<<20]
 }
@@ -75,18 +75,18 @@ func newGCScenario(t *testing.T, seed uint64) *gcScenario {
 	return w
 }
 
-// checkNeededChunks notes the first chunk that something needs and that is not there.
+// checkNeededChunks records a violation for the first chunk that a box needs but does not have.
 func (w *gcScenario) checkNeededChunks(when string) {
 	for _, b := range w.circle.RunningBoxes() {
 		if w.isMissingChunks(b) {
-			continue // it fetches what is not there
+			continue // the box is still fetching chunks
 		}
 		needed, err := b.Node.NeededChunks(w.ctx)
 		if err != nil && w.firstViolation == nil {
 			w.firstViolation = fmt.Errorf("%s: what %s needs: %w", when, b.Name, err)
 		}
 		for h := range needed {
-			if !hasChunkOnDisk(b, h) && w.firstViolation == nil && !w.isMissingChunks(b) && !hasChunkOnDisk(b, h) { // it may just be fetched
+			if !hasChunkOnDisk(b, h) && w.firstViolation == nil && !w.isMissingChunks(b) && !hasChunkOnDisk(b, h) { // checks twice, as a fetch may be in progress
 				w.firstViolation = fmt.Errorf("%s: %s needs %v, which is not there", when, b.Name, h)
 			}
 		}
@@ -101,7 +101,7 @@ func (w *gcScenario) isMissingChunks(b *raftnodetest.Box) bool {
 	return slices.ContainsFunc(st.Shards, func(sh raftnode.ShardStatus) bool { return sh.MissingChunks })
 }
 
-// runRandomStep does one thing that may happen in a circle.
+// runRandomStep performs one random operation or fault and returns its name.
 func (w *gcScenario) runRandomStep() string {
 	b := w.circle.RunningBoxes()[w.rng.IntN(len(w.circle.RunningBoxes()))]
 	name := fmt.Sprint("f", w.rng.IntN(5))
@@ -142,13 +142,14 @@ func (w *gcScenario) put(b *raftnodetest.Box, space ident.ShardID, name string, 
 	}
 }
 
-// slowUpload takes longer than garbage waits, and uses bytes that may be garbage.
+// slowUpload performs an upload that takes longer than the grace period of garbage collection,
+// using chunks that may already be garbage.
 func (w *gcScenario) slowUpload(b *raftnodetest.Box, name string) {
 	r, feed := io.Pipe()
 	data := append(w.randomContent(), randomBytes(50, 3<<20)...)
 	go func() {
 		half := len(data) / 2
-		feed.Write(data[:half]) // an error shows at the reader
+		feed.Write(data[:half]) // the reader reports any error
 		time.Sleep(gcWaitTime)
 		feed.Write(data[half:])
 		feed.Close()
@@ -164,7 +165,7 @@ func (w *gcScenario) slowUpload(b *raftnodetest.Box, name string) {
 		}
 	}
 	if w.firstViolation != nil {
-		return // the write would wait for ever
+		return // the write would block forever
 	}
 	op := catalog.Op{Kind: catalog.Put, Content: &content, Name: name}
 	if e, err := s.Stat(w.ctx, name); err == nil {
@@ -175,18 +176,19 @@ func (w *gcScenario) slowUpload(b *raftnodetest.Box, name string) {
 	}
 }
 
-// writeToOfflineHolder writes at a what only c may settle, while c is away and a is not apart.
+// writeToOfflineHolder writes at box a to the space that only box c holds. Box c is offline, while
+// a is still connected to the rest of the circle.
 func (w *gcScenario) writeToOfflineHolder(name string) {
 	a, c := w.circle.Box("a"), w.circle.Box("c")
 	if _, err := a.Stat(w.ctx, w.singleCopySpace, ""); err != nil {
 		w.Fatal(err)
 	}
-	w.put(a, w.singleCopySpace, name+" first", w.randomContent()) // a knows where it lies
+	w.put(a, w.singleCopySpace, name+" first", w.randomContent()) // a learns which box holds the space
 	e, err := a.Stat(w.ctx, w.singleCopySpace, "")
 	if err != nil {
 		w.Fatal(err)
 	}
-	only := randomBytes(byte(100+w.rng.IntN(100)), 50_000) // nothing else at a needs it
+	only := randomBytes(byte(100+w.rng.IntN(100)), 50_000) // nothing else at a references this chunk
 	content, err := a.Node.Space(w.singleCopySpace).Upload(w.ctx, bytes.NewReader(only))
 	if err != nil {
 		w.Fatal(err)
@@ -202,7 +204,7 @@ func (w *gcScenario) writeToOfflineHolder(name string) {
 	w.waitUntilIdle()
 }
 
-// advanceWallClocks has time pass on the wall alone.
+// advanceWallClocks moves the wall clocks of all boxes forward by d. Timers are not affected.
 func (w *gcScenario) advanceWallClocks(d time.Duration) {
 	w.clockOffset += d
 	for _, b := range w.circle.AllBoxes() {
@@ -210,9 +212,12 @@ func (w *gcScenario) advanceWallClocks(d time.Duration) {
 	}
 }
 
-// expireTrashAndVersions lets five weeks pass on the wall: what was removed or replaced goes for good.
-// The time of a catalog goes on with its writes, by a day with each at most, and not
-// with one that is older than another before it: each day's is decided on its day.
+// expireTrashAndVersions advances the wall clocks by five weeks, so that deleted files and old
+// versions are deleted permanently.
+//
+// The time of a catalog advances only with its writes, by at most one day each, and a write that is
+// older than an earlier one does not advance it. Each day's write is therefore committed before the
+// next day begins.
 func (w *gcScenario) expireTrashAndVersions() {
 	for i := range 36 {
 		w.advanceWallClocks(day)
@@ -222,7 +227,7 @@ func (w *gcScenario) expireTrashAndVersions() {
 	}
 }
 
-// waitUntilIdle waits until everything is everywhere, and nothing is under way.
+// waitUntilIdle waits until all replicas are complete and no write is pending.
 func (w *gcScenario) waitUntilIdle() {
 	for _, space := range []ident.ShardID{w.replicatedSpace, w.singleCopySpace} {
 		if w.firstViolation == nil {
@@ -234,7 +239,8 @@ func (w *gcScenario) waitUntilIdle() {
 	}
 }
 
-// waitForPendingWrites waits until no box has a write that is not decided; else it says which.
+// waitForPendingWrites waits until no box has an uncommitted write. On timeout it fails the test
+// and names the shard that has one.
 func (w *gcScenario) waitForPendingWrites() {
 	pending := ""
 	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
@@ -262,7 +268,7 @@ func (w *gcScenario) describePendingWrites() string {
 	return ""
 }
 
-// runSteps takes steps until a lie shows.
+// runSteps runs the given number of random steps and stops at the first violation.
 func (w *gcScenario) runSteps(steps int) {
 	for range steps {
 		what := w.runRandomStep()
@@ -272,7 +278,8 @@ func (w *gcScenario) runSteps(steps int) {
 	}
 }
 
-// checkAllGarbageCollected lets everything go that may, and reports what stays.
+// checkAllGarbageCollected deletes the test files, waits for all retention periods to end, and
+// fails the test if any unreferenced chunk remains.
 func (w *gcScenario) checkAllGarbageCollected() {
 	for i := range 5 {
 		for _, name := range []string{"a", "b", "c"} {
@@ -282,13 +289,13 @@ func (w *gcScenario) checkAllGarbageCollected() {
 		}
 	}
 	w.expireTrashAndVersions()
-	w.advanceWallClocks(20 * day) // leases end
+	w.advanceWallClocks(20 * day) // leases expire
 	w.waitUntilIdle()
-	time.Sleep(30 * time.Minute) // offered snapshots, then the sweeps
+	time.Sleep(30 * time.Minute) // snapshots expire, then garbage collection runs
 	w.checkNeededChunks("at the end")
 	for _, b := range w.circle.RunningBoxes() {
 		if w.isMissingChunks(b) {
-			continue // it fetches what is not there
+			continue // the box is still fetching chunks
 		}
 		needed, err := b.Node.NeededChunks(w.ctx)
 		if err != nil {
@@ -318,8 +325,8 @@ func withGCScenario(t *testing.T, seed uint64, fn func(*gcScenario)) {
 	})
 }
 
-// A chunk that is condemned and comes to be needed again stays, and so does one that
-// somebody was told is here.
+// TestGC_RewrittenChunkIsRescued checks that a chunk that is marked for deletion stays if it is
+// referenced again, or if a peer has been told that the box has it.
 func TestGC_RewrittenChunkIsRescued(t *testing.T) {
 	withGCScenario(t, 77, func(w *gcScenario) {
 		b := w.circle.Box("b")

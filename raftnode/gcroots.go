@@ -14,25 +14,29 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// gcRoots knows which chunks something at this box needs, and when that cannot be known. All others are garbage.
+// gcRoots determines which chunks are needed on this box, and when that cannot be determined. All
+// other chunks are garbage.
 type gcRoots struct {
 	*nodeCore
 	loop     *raftLoop
 	spaces   *spaceRegistry
 	branches *branchMerger
 
-	surveyIncomplete atomic.Bool                       // the last survey had no answer of a box that could give one
-	clearedReplicas  map[ident.ShardID]ident.ReplicaID // replicas that were given up, and of which no chunk is left; see unconfirmed
+	surveyIncomplete atomic.Bool                       // the last survey got no answer from a box that could have given one
+	clearedReplicas  map[ident.ShardID]ident.ReplicaID // removed replicas of which no chunk is left; see unconfirmedChunks
 }
 
-// visitNeededChunks tells each chunk that something on this box needs, once for each use; an error says that it is not known.
+// visitNeededChunks calls visit for each chunk that something on this box needs, once per use. An
+// error means that the set is unknown.
 //
-// The order is the rule: a content goes from an upload to a write that waits, to a log, to a catalog, and a branch goes
-// into journals, so who reads in this order misses none that moves on. (A lease is looked at by package garbage itself; what
-// comes to be needed later is rescued by whoever finds the chunk here.) Whatever else is to keep chunks belongs here.
+// The order of the checks is essential. A content moves from an upload to a pending write, then to
+// a log, then to a catalog, and a branch moves into journals. Reading in the same order therefore
+// misses no content that moves in the meantime. Package gc checks leases itself. A chunk that
+// becomes needed later is rescued by whoever finds it in the store. Anything else that must keep
+// chunks alive belongs in this method.
 func (rs *gcRoots) visitNeededChunks(ctx context.Context, visit func(chunk.Hash)) error {
 	if replicadir.FileExists(rs.replicaDir.Path(statedir.ReplicaIDsLostFile)) || rs.cfg.CircleRemains == recovery.DiskHasCircle && rs.replicas.get(ident.CircleShard) == nil {
-		return ErrNoCircle // nor is it known which spaces the box should have
+		return ErrNoCircle // it is not even known which spaces the box should hold
 	}
 	// mutant: garbage collection ignores uploads
 	rs.spaces.uploads.forEachChunk(false, visit)
@@ -44,7 +48,7 @@ func (rs *gcRoots) visitNeededChunks(ctx context.Context, visit func(chunk.Hash)
 		return fmt.Errorf("journals: %w", err)
 	}
 	reps := rs.replicas.all()
-	delete(reps, ident.CircleShard) // it names none
+	delete(reps, ident.CircleShard) // the circle shard refers to no chunks
 	for shard, rep := range reps {
 		// mutant: garbage collection ignores logs
 		if err := rep.visitLogChunks(ctx, visit); err != nil {
@@ -58,7 +62,8 @@ func (rs *gcRoots) visitNeededChunks(ctx context.Context, visit func(chunk.Hash)
 	return nil
 }
 
-// visitPendingWriteChunks tells what the unsettled writes of this box need, journaled or not.
+// visitPendingWriteChunks visits the chunks of this box's unresolved writes, whether or not they
+// are in the journal.
 func (rs *gcRoots) visitPendingWriteChunks(ctx context.Context, visit func(chunk.Hash)) error {
 	for _, s := range rs.spaces.all() {
 		for _, p := range s.outbox.PendingWrites() {
@@ -70,7 +75,8 @@ func (rs *gcRoots) visitPendingWriteChunks(ctx context.Context, visit func(chunk
 	return nil
 }
 
-// visitLogChunks tells what the entries need that are not applied yet, committed or not.
+// visitLogChunks visits the chunks of the entries that are not applied yet, whether or not they are
+// committed.
 func (r *replica) visitLogChunks(ctx context.Context, visit func(chunk.Hash)) error {
 	for next := r.AppliedIndex() + 1; ; {
 		last, err := r.Log.LastIndex()
@@ -79,14 +85,14 @@ func (r *replica) visitLogChunks(ctx context.Context, visit func(chunk.Hash)) er
 		}
 		entries, err := r.Log.Entries(next, last+1, entry.MaxSize)
 		if err != nil {
-			if applied := r.AppliedIndex(); applied >= next { // applied and cut meanwhile
+			if applied := r.AppliedIndex(); applied >= next { // applied and compacted in the meantime
 				next = applied + 1
 				continue
 			}
 			return err
 		}
 		for _, e := range entries {
-			w, _ := entry.ExtractWrite(e) // any other entry needs nothing
+			w, _ := entry.ExtractWrite(e) // other entries need no chunks
 			if err := r.contents.walkChunks(ctx, w.Op.Content, visit); err != nil {
 				return err
 			}
@@ -95,8 +101,8 @@ func (r *replica) visitLogChunks(ctx context.Context, visit func(chunk.Hash)) er
 	}
 }
 
-// visitCatalogChunks tells what files, their older versions and what was removed need.
-// Only the sum of all records shows that none is missing.
+// visitCatalogChunks visits the chunks of files, of their older versions and of the trash. It
+// verifies the state first, because only the checksum over all records shows that none is missing.
 func (r *replica) visitCatalogChunks(ctx context.Context, visit func(chunk.Hash)) error {
 	if !r.State.IsFullyVerified() {
 		if err := r.State.Check(ctx); err != nil {
@@ -106,15 +112,16 @@ func (r *replica) visitCatalogChunks(ctx context.Context, visit func(chunk.Hash)
 	return r.contents.walkStateChunks(ctx, r.State, visit)
 }
 
-// Why nothing may be removed now.
+// Reasons why no chunk may be removed now.
 var (
 	errNoReplica    = errors.New("no replica is here")
 	errRootsUnknown = errors.New("it is not settled what is needed")
 )
 
-// checkGCAllowed says why no chunk may go now: a replica that is healed, apart, misses
-// chunks or has no state yet; a snapshot that is on its way, from here or to here; a
-// journal that could not be read.
+// checkGCAllowed returns an error if no chunk may be removed now. That is the case while:
+//   - a replica is being repaired, is partitioned, lacks chunks or has no state yet;
+//   - a snapshot is being sent from or to this box;
+//   - a journal that could not be read is quarantined.
 func (rs *gcRoots) checkGCAllowed(ctx context.Context) error {
 	reps := rs.replicas.all()
 	if quarantined := rs.health.QuarantinedJournals(); len(quarantined) > 0 {
@@ -132,12 +139,12 @@ func (rs *gcRoots) checkGCAllowed(ctx context.Context) error {
 	return rs.loop.checkTransfersOnLoop(ctx)
 }
 
-// checkTransfersOnLoop asks the loop for checkTransfers.
+// checkTransfersOnLoop runs checkTransfers on the Raft loop and returns its result.
 func (l *raftLoop) checkTransfersOnLoop(ctx context.Context) error {
 	return callOnAndAwait(ctx, l.loopQueue, func(done func(error)) { done(l.checkTransfers()) })
 }
 
-// gcBlockReason says why it is not known what the replica needs, "" when it is.
+// gcBlockReason returns why the chunks that the replica needs are not known, or "" if they are.
 func (r *replica) gcBlockReason() string {
 	r.mu.Lock()
 	failed, offers := r.failErr, r.snapshot != nil || r.snapshotInProgress
@@ -157,8 +164,8 @@ func (r *replica) gcBlockReason() string {
 	return ""
 }
 
-// checkTransfers reports a snapshot that is on its way, or a replica that is
-// ending; on the loop.
+// checkTransfers returns an error if a snapshot is in flight, or a replica is ending or could not
+// be created. It runs on the Raft loop.
 func (l *raftLoop) checkTransfers() error {
 	for shard, g := range l.groups {
 		if shard != ident.CircleShard && (g.snapshotPhase != snapshotNone || len(g.snapshotsInFlight) > 0) {

@@ -11,23 +11,27 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// serviceListChunks is the service, of level 2, by which a holder lists the chunks of a space, and says which of them it keeps.
+// serviceListChunks is the RPC service, from format level 2 on, through which a holder lists the
+// chunks of a space and says which of them it stores.
 const serviceListChunks = "redhen/keeps/1"
 
-// chunkListing is one row of that list.
+// chunkListing is one row of the list that [serviceListChunks] returns.
 type chunkListing struct {
 	Chunk  chunk.Hash `cbor:"1,keyasint"`
-	Stored bool       `cbor:"2,keyasint,omitempty"` // it is on the disk of a box that is willing, and that the plan counts
+	Stored bool       `cbor:"2,keyasint,omitempty"` // on the disk of a box that is willing to keep it and is in the placement
 }
 
-// minConfirmingHouses is how many houses must keep a chunk of a copy that was given up here, for it to go before its week.
+// minConfirmingHouses is how many houses must store a chunk of a copy that this box no longer
+// holds, for the chunk to be removed before its one-week grace period ends.
 const minConfirmingHouses = 2
 
-// unconfirmedChunks returns those of the chunks, which nothing here needs, that stay all the same: they are of a space that this
-// box held, and too few houses say now that they keep them. The caller holds room.clearing.
+// unconfirmedChunks returns those of the locally unneeded chunks that must stay anyway. They belong
+// to a space that this box used to hold, and too few houses currently confirm that they store them.
+// The caller must hold diskReclaimer.gcLock.
 //
-// Invariant: only a box that holds the space confirms, and it clears none of its chunks. So two boxes that have both
-// given it up never go by each other's word.
+// Invariant: only a box that holds the space confirms, and such a box clears none of the space's
+// chunks. Two boxes that have both dropped the space therefore never rely on each other's
+// confirmation.
 func (rs *gcRoots) unconfirmedChunks(ctx context.Context, unneeded []chunk.Hash) (map[chunk.Hash]bool, error) {
 	stay := map[chunk.Hash]bool{}
 	for shard, replicaID := range rs.formerSpaces() {
@@ -42,17 +46,18 @@ func (rs *gcRoots) unconfirmedChunks(ctx context.Context, unneeded []chunk.Hash)
 			// mutant: a copy that was given up goes unconfirmed
 			if len(storing) < minConfirmingHouses {
 				stay[h] = true
-				rs.surveyIncomplete.Store(rs.surveyIncomplete.Load() || len(rs.circle.holders(shard)) >= minConfirmingHouses) // they may yet fetch it
+				rs.surveyIncomplete.Store(rs.surveyIncomplete.Load() || len(rs.circle.holders(shard)) >= minConfirmingHouses) // the holders may still fetch it
 			}
 		}
 	}
 	return stay, nil
 }
 
-// formerSpaces returns the spaces of which chunks may be left here, each with the last number that it had here.
+// formerSpaces returns the spaces of which chunks may be left on this box, each with the last
+// replica ID that it had here.
 func (rs *gcRoots) formerSpaces() map[ident.ShardID]ident.ReplicaID {
 	var spaces []circlestate.Space
-	_ = rs.circle.ViewCircleState(func(v circlestate.View) error { // the survey has read it a moment ago
+	_ = rs.circle.ViewCircleState(func(v circlestate.View) error { // the survey has just read the circle state
 		spaces = v.Spaces()
 		return nil
 	})
@@ -68,10 +73,10 @@ func (rs *gcRoots) formerSpaces() map[ident.ShardID]ident.ReplicaID {
 	return former
 }
 
-// queryChunkHolders returns which houses keep each of some chunks, of those that a space needs.
+// queryChunkHolders returns, for each chunk in hs that the space needs, the houses that store it.
 func (rs *gcRoots) queryChunkHolders(ctx context.Context, shard ident.ShardID, hs []chunk.Hash) (map[chunk.Hash][]ident.HouseID, error) {
 	houses, answered := map[chunk.Hash][]ident.HouseID{}, false
-	var mu sync.Mutex // guards both
+	var mu sync.Mutex // guards houses and answered
 	var all sync.WaitGroup
 	for _, box := range rs.circle.holders(shard) {
 		all.Go(func() {
@@ -91,7 +96,8 @@ func (rs *gcRoots) queryChunkHolders(ctx context.Context, shard ident.ShardID, h
 	return houses, nil
 }
 
-// addStoringHouse adds what one house says of some chunks, which are sorted.
+// addStoringHouse adds to houses what one house reports about the chunks in hs, which must be
+// sorted.
 func addStoringHouse(houses map[chunk.Hash][]ident.HouseID, hs []chunk.Hash, list []chunkListing, house ident.HouseID) {
 	for _, row := range list {
 		if _, asked := slices.BinarySearchFunc(hs, row.Chunk, chunk.Hash.Compare); !asked {
@@ -105,7 +111,8 @@ func addStoringHouse(houses map[chunk.Hash][]ident.HouseID, hs []chunk.Hash, lis
 	}
 }
 
-// whileOnline ends when a box falls silent: to list a large space takes minutes.
+// whileOnline returns a context that ends when the box goes offline. A short timeout would not do,
+// because listing a large space takes minutes.
 func (rs *gcRoots) whileOnline(ctx context.Context, box ident.BoxID) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithTimeout(ctx, reclaimTimeout)
 	go func() { // ends with ctx
@@ -135,9 +142,10 @@ func (rs *gcRoots) serveListChunks(ctx context.Context, _ ident.BoxID, shard ide
 	return list, nil
 }
 
-// isWillingHolder reports whether the plan counts a copy here, and the keeper has nothing against it.
+// isWillingHolder reports whether the placement has a copy of the space on this box and the keeper
+// does not object to it.
 func (rs *gcRoots) isWillingHolder(shard ident.ShardID) (willing bool) {
-	_ = rs.circle.ViewCircleState(func(v circlestate.View) error { // without a circle it keeps nothing
+	_ = rs.circle.ViewCircleState(func(v circlestate.View) error { // without a circle, the box keeps nothing
 		s, _ := v.Space(shard)
 		p, _ := v.Placement(shard)
 		set := v.BoxSettings(rs.cfg.Box)

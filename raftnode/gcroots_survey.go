@@ -17,16 +17,17 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// serviceInFlightChunks is the service, of level 2, by which a box says which chunks are on their way
-// there: of all that it has leased, it relies on these alone.
+// serviceInFlightChunks is the RPC service, from format level 2 on, through which a box lists the
+// chunks of its writes in flight. Of all the chunks that it has leased, it relies only on these.
 const serviceInFlightChunks = "redhen/relied/1"
 
-// surveyTimeout is how long a survey waits for the replicas here: an election fits into it.
+// surveyTimeout is how long a survey waits for the local replicas. It is long enough for an
+// election.
 const surveyTimeout = 10 * time.Second
 
-// survey is a garbage.SurveyFunc. It follows the way of a content, which may begin at another box:
-// what was on its way there and is no more was committed before that box answered, and so is in the
-// catalog here after the barrier.
+// survey implements [gc.SurveyFunc]. It follows the path of a content, which may start on another
+// box. A content that was in flight there and no longer is was committed before that box answered.
+// It is therefore in the local catalog after the barrier.
 func (rs *gcRoots) survey(ctx context.Context, visit func(chunk.Hash)) (silent chunk.HolderSet, err error) {
 	if err := rs.visitInFlightChunks(ctx, visit); err != nil {
 		return 0, err
@@ -42,14 +43,15 @@ func (rs *gcRoots) survey(ctx context.Context, visit func(chunk.Hash)) (silent c
 	if err := rs.visitNeededChunks(ctx, visit); err != nil {
 		return 0, err
 	}
-	if err := rs.syncResolvedWrites(reps); err != nil { // a disk that takes nothing at all needs the room more
+	if err := rs.syncResolvedWrites(reps); err != nil { // not fatal: a disk that accepts no writes at all needs the space more
 		rs.log.Warn("settled writes may come back", "err", err)
 	}
 	return silent, rs.checkReplicaSetComplete(ctx, reps)
 }
 
-// syncResolvedWrites has journals and states note on disk what is settled: a write that a power cut brought
-// back would wait for ever for bytes that were cleared away.
+// syncResolvedWrites makes the journals and states record on disk which writes are resolved.
+// Otherwise a power cut could bring back a write that would wait forever for chunks that have been
+// removed.
 func (rs *gcRoots) syncResolvedWrites(reps map[ident.ShardID]*replica) (err error) {
 	for _, s := range rs.spaces.all() {
 		err = errors.Join(err, s.outbox.Sync())
@@ -60,7 +62,7 @@ func (rs *gcRoots) syncResolvedWrites(reps map[ident.ShardID]*replica) (err erro
 	return err
 }
 
-// visitInFlightChunks tells the chunks that are on their way into a catalog.
+// visitInFlightChunks calls visit for the chunks that are on their way into a catalog.
 func (rs *gcRoots) visitInFlightChunks(ctx context.Context, visit func(chunk.Hash)) error {
 	rs.spaces.uploads.forEachChunk(true, visit)
 	if err := rs.visitPendingWriteChunks(ctx, visit); err != nil {
@@ -77,7 +79,8 @@ func (rs *gcRoots) visitInFlightChunks(ctx context.Context, visit func(chunk.Has
 	return nil
 }
 
-// waitUntilUpToDate waits until the replicas have all that was committed, and have let go of what was removed for good.
+// waitUntilUpToDate waits until the replicas have applied everything that was committed, and have
+// released the data that was deleted permanently.
 func (rs *gcRoots) waitUntilUpToDate(ctx context.Context, reps map[ident.ShardID]*replica) error {
 	var all errgroup.Group
 	for shard, rep := range reps {
@@ -96,7 +99,8 @@ func (rs *gcRoots) waitUntilUpToDate(ctx context.Context, reps map[ident.ShardID
 	return all.Wait()
 }
 
-// waitForPurgeSteps waits for the steps in which folders and older versions end, as long as they come.
+// waitForPurgeSteps waits for the steps that release deleted folders and older versions, for as
+// long as such steps keep being applied.
 func (r *replica) waitForPurgeSteps(ctx context.Context) error {
 	for {
 		applied, left := r.AppliedIndex(), false
@@ -116,7 +120,8 @@ func (r *replica) waitForPurgeSteps(ctx context.Context) error {
 	}
 }
 
-// checkReplicaSetComplete says why these replicas may not be all that this box answers for.
+// checkReplicaSetComplete returns an error if reps may not be all the replicas that this box is
+// responsible for.
 func (rs *gcRoots) checkReplicaSetComplete(ctx context.Context, reps map[ident.ShardID]*replica) error {
 	if quarantined := rs.health.QuarantinedJournals(); len(quarantined) > 0 {
 		return fmt.Errorf("shard %s: %w", quarantined[0].Space, ErrJournalCorrupt)
@@ -140,11 +145,12 @@ func (rs *gcRoots) checkReplicaSetComplete(ctx context.Context, reps map[ident.S
 	})
 }
 
-// visitRemoteInFlightChunks tells what is on its way at the other boxes, and returns those that did not say.
+// visitRemoteInFlightChunks calls visit for the chunks in flight on the other boxes, and returns
+// the boxes that did not answer.
 func (rs *gcRoots) visitRemoteInFlightChunks(ctx context.Context, visit func(chunk.Hash)) (silent chunk.HolderSet) {
 	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
-	var mu sync.Mutex // guards tell and silent
+	var mu sync.Mutex // guards visit and silent
 	var all sync.WaitGroup
 	for _, box := range rs.peers.OtherMembers() {
 		all.Go(func() {

@@ -14,62 +14,64 @@ import (
 	"redhen/raftnode/storage/raftlog"
 )
 
-// raftGroup is the raft group of one replica of this box. It belongs to the Node's
-// loop: no other goroutine touches it.
+// raftGroup is the Raft group of one local replica. It is owned by the Raft loop, and no other
+// goroutine may access it.
 type raftGroup struct {
 	*nodeCore
-	loop        *raftLoop
-	rep         *replica
-	shard       ident.ShardID
-	id          ident.ReplicaID
-	rawNode     *raft.RawNode
-	membership  confstate.Membership // as raft has it: every conf change applied so far
+	loop       *raftLoop
+	rep        *replica
+	shard      ident.ShardID
+	id         ident.ReplicaID
+	rawNode    *raft.RawNode
+	membership confstate.Membership // as Raft sees it, with every configuration change applied so far
+	// senderBoxes maps replicas that are not in the membership to the boxes that their messages
+	// came from.
 	senderBoxes map[ident.ReplicaID]ident.BoxID
 
 	leaderID        ident.ReplicaID
 	term            uint64
-	leaderlessSince time.Time     // since when no leader is known; zero while one is
-	leaderChanged   chan struct{} // closed and renewed when lead changes
+	leaderlessSince time.Time     // since when no leader has been known; zero while one is
+	leaderChanged   chan struct{} // closed and replaced when the leader changes
 	fastElection    fastElection
 
 	memberStatus         membershipStatus
-	compareBeforeRemoval bool // it lost its place while no other box led it: its state is compared before it goes
-	revivesLostSpace     bool // the circle takes its space for lost: it offers an era
+	compareBeforeRemoval bool // lost its placement while no other box led it; compare its state before removal
+	revivesLostSpace     bool // the circle considers the space lost, so this replica proposes an era
 
 	// replacedVoters is true for a voter whose box holds a newer replica, and false while that box is being asked.
 	replacedVoters map[ident.ReplicaID]bool
 
-	eagerCampaignTicks int // ticks in which a fresh shard's first replica asks for votes at once
+	eagerCampaignTicks int // ticks during which a new shard's first replica campaigns without waiting
 	asleep             bool
-	idleTicks          int // ticks in a row in which there was nothing to do
+	idleTicks          int // consecutive ticks with nothing to do
 
-	confChangeProposed   bool   // a change of membership was proposed and is not in the log yet
-	confChangeIndex      uint64 // index of the last one in the log, or above it
-	lastIndex            uint64 // index of the last entry given to the log
-	indexAtLastHeartbeat uint64 // tail one beat ago
+	confChangeProposed   bool   // a membership change was proposed and is not in the log yet
+	confChangeIndex      uint64 // at or above the index of the last membership change in the log
+	lastIndex            uint64 // index of the last entry handed to the log
+	indexAtLastHeartbeat uint64 // lastIndex as of one heartbeat ago
 	writeHold            writeHold
 
 	snapshotPhase     snapshotPhase
-	deferredAppends   []*pb.Message // storage appends that wait while a snapshot is installed
-	snapshotFetch     snapshotFetch // while one is fetched
+	deferredAppends   []*pb.Message // storage appends that wait while a snapshot is being installed
+	snapshotFetch     snapshotFetch // valid while a snapshot is being fetched
 	snapshotsInFlight map[ident.ReplicaID]time.Time
 
-	chunkProgress      map[ident.ReplicaID]chunkProgress   // at the leader
-	comparisons        map[ident.ReplicaID]stateComparison // at the leader
-	deferredVotes      map[ident.BoxID]*pb.Message         // that wait for the counts of their boxes
+	chunkProgress      map[ident.ReplicaID]chunkProgress   // used on the leader
+	comparisons        map[ident.ReplicaID]stateComparison // used on the leader
+	deferredVotes      map[ident.BoxID]*pb.Message         // election messages that wait for their sender's watermarks
 	writeStreak        writeStreak
 	pendingReads       map[string]func(index uint64)
 	lastLeaderTransfer time.Time
 	dirty              bool
 }
 
-// writeStreak counts who writes, so that leadership can follow.
+// writeStreak counts consecutive writes from one box, so that leadership can move to that box.
 type writeStreak struct {
 	box   ident.BoxID
 	count int
 }
 
-// newGroup starts raft over what the replica has on disk.
+// newGroup starts Raft on the state and log that the replica has on disk.
 func (l *raftLoop) newGroup(rep *replica) (*raftGroup, error) {
 	g := &raftGroup{
 		nodeCore: l.nodeCore, loop: l, rep: rep, shard: rep.Shard, id: rep.ID,
@@ -109,19 +111,19 @@ func (l *raftLoop) newGroup(rep *replica) (*raftGroup, error) {
 	if g.lastIndex, err = rep.Log.LastIndex(); err != nil {
 		return nil, err
 	}
-	g.confChangeIndex = g.lastIndex // nobody has looked for changes of membership there
+	g.confChangeIndex = g.lastIndex // the existing log was not scanned for membership changes
 	return g, nil
 }
 
-// startupStorage is the log as raft must see it at a start: committed at least as
-// far as the state has applied, and with the membership of the applied index.
+// startupStorage presents the log as Raft must see it at startup: committed at least up to the
+// state's applied index, and with the membership as of that index.
 type startupStorage struct {
 	*raftlog.Storage
 	applied uint64
 	conf    *pb.ConfState
 }
 
-// InitialState implements raft.Storage.
+// InitialState implements [raft.Storage].
 func (s *startupStorage) InitialState() (*pb.HardState, *pb.ConfState, error) {
 	hs, _, err := s.Storage.InitialState()
 	if err != nil {
@@ -139,7 +141,7 @@ func (s *startupStorage) InitialState() (*pb.HardState, *pb.ConfState, error) {
 
 func (g *raftGroup) isLeader() bool { return g.leaderID == g.id && g.id != 0 }
 
-// leaderBox returns the box of the known leader, empty when none is known.
+// leaderBox returns the box of the current leader, or "" if no leader is known.
 func (g *raftGroup) leaderBox() ident.BoxID { return g.boxOf(g.leaderID) }
 
 func (g *raftGroup) boxOf(id ident.ReplicaID) ident.BoxID {
@@ -149,7 +151,8 @@ func (g *raftGroup) boxOf(id ident.ReplicaID) ident.BoxID {
 	return g.senderBoxes[id]
 }
 
-// wake says that something happened: the group ticks again, and its work is looked at.
+// wake records activity in the group. The group resumes ticking, and the loop processes its pending
+// work.
 func (g *raftGroup) wake() {
 	g.dirty = true
 	g.idleTicks = 0
@@ -160,13 +163,14 @@ func (g *raftGroup) wake() {
 	g.loop.dirtyGroups = append(g.loop.dirtyGroups, g)
 }
 
-// markDirty has the group's work looked at without waking it.
+// markDirty makes the loop process the group's pending work, without waking the group.
 func (g *raftGroup) markDirty() {
 	g.dirty = true
 	g.loop.dirtyGroups = append(g.loop.dirtyGroups, g)
 }
 
-// isSuspended reports whether the group takes part in nothing.
+// isSuspended reports whether the group has stopped taking part in Raft, because it diverged or its
+// replica failed.
 func (g *raftGroup) isSuspended() bool {
 	return g.memberStatus == statusDiverged || g.rep.failure() != nil
 }
@@ -182,13 +186,13 @@ func (g *raftGroup) tick() {
 	if g.eagerCampaignTicks > 0 && g.leaderID == 0 {
 		g.eagerCampaignTicks--
 		if g.eagerCampaignTicks%raftHeartbeatTicks == 0 {
-			// Raft itself judges whether this replica can win.
+			// Raft itself checks whether this replica can win.
 			_ = g.rawNode.Campaign()
 		}
 	}
 }
 
-// step hands raft a message from another box.
+// step passes a message from another box to Raft.
 func (g *raftGroup) step(from ident.BoxID, m *pb.Message) {
 	if g.isSuspended() {
 		return
@@ -213,7 +217,7 @@ func (g *raftGroup) step(from ident.BoxID, m *pb.Message) {
 		g.idleTicks = 0
 	}
 	if m.GetType() != pb.MsgHeartbeatResp {
-		g.asleep = false // a late answer to a heartbeat is no news
+		g.asleep = false // a late heartbeat response must not wake the group
 	}
 	g.stepRemote(from, m)
 }
@@ -223,9 +227,9 @@ var (
 	errWrongSender      = errors.New("the replica is another box's")
 )
 
-// validateMessage checks that a message is one that boxes send each other, and that it comes
-// from the box of the replica that it names. Everything else raft takes for its own
-// disk's word, or for a proposal that nobody judged.
+// validateMessage checks that a message is of a type that boxes send to each other, and that it
+// comes from the box of the replica named as its sender. Raft would treat any other message as a
+// report from its own storage, or as a proposal that has not been validated.
 func (g *raftGroup) validateMessage(from ident.BoxID, m *pb.Message) error {
 	switch m.GetType() {
 	case pb.MsgApp, pb.MsgAppResp, pb.MsgVote, pb.MsgVoteResp, pb.MsgPreVote, pb.MsgPreVoteResp, pb.MsgSnap,
@@ -244,16 +248,17 @@ func (g *raftGroup) validateMessage(from ident.BoxID, m *pb.Message) error {
 		return nil
 	}
 	if len(g.senderBoxes) >= confstate.MaxReplicas {
-		clear(g.senderBoxes) // of replicas that are long members, or gone
+		clear(g.senderBoxes) // these replicas have long since become members or left
 	}
 	g.senderBoxes[id] = from
 	return nil
 }
 
-// stepRemote hands raft what another box sent. Where raft sees that it cannot be
-// true, it panics; that must stop this shard alone. A log here that cannot be read
-// stops the box, which finds the damage at its next start. One that ends before what
-// its leader knows to be promised here costs the replica its number.
+// stepRemote passes a validated message from another box to Raft. Raft panics on a message that
+// cannot be true, and that must stop only this shard. There are two exceptions. If the local log is
+// unreadable, the whole box stops and finds the corruption at its next startup. If the log ends
+// before an index that the leader knows this replica has acknowledged, the replica loses its
+// replica ID.
 func (g *raftGroup) stepRemote(from ident.BoxID, m *pb.Message) {
 	defer func() {
 		r := recover()
@@ -274,15 +279,15 @@ func (g *raftGroup) stepRemote(from ident.BoxID, m *pb.Message) {
 }
 
 func (g *raftGroup) stepLocal(m *pb.Message) {
-	// Step's errors say that a message came late or from a stranger: no news.
+	// An error from Step only means that the message was late or came from an unknown replica.
 	_ = g.rawNode.Step(m)
 	g.markDirty()
 }
 
-// processReady carries out what raft asks for.
+// processReady carries out the work that Raft has ready.
 func (g *raftGroup) processReady() {
 	g.dirty = false
-	if g.rep.failure() != nil || g.loop.groups[g.shard] != g { // given up: the log may be another replica's by now
+	if g.rep.failure() != nil || g.loop.groups[g.shard] != g { // the replica has ended, and the log may belong to another one by now
 		return
 	}
 	for g.rawNode.HasReady() {
@@ -304,7 +309,7 @@ func (g *raftGroup) processReady() {
 			}
 		}
 	}
-	g.confChangeProposed = false // if raft took it, trackAppended has seen it
+	g.confChangeProposed = false // if Raft accepted the change, trackAppended has seen it
 	g.term = g.rawNode.BasicStatus().GetTerm()
 	g.rep.publishStatus(g)
 }
@@ -331,7 +336,8 @@ func (g *raftGroup) setLeader(id ident.ReplicaID) {
 	g.rep.notifyChanged()
 }
 
-// handleAppend makes raft's log write durable, in order; its answers go out after.
+// handleAppend makes a log write of Raft durable, in order. The responses attached to it are sent
+// afterwards.
 func (g *raftGroup) handleAppend(m *pb.Message) {
 	g.reproposeDroppedWrites(m)
 	g.trackAppended(m.GetEntries())
@@ -346,8 +352,8 @@ func (g *raftGroup) handleAppend(m *pb.Message) {
 	}
 }
 
-// onSnapshotInstalled goes on after a snapshot's state is in place: first the state file,
-// then the log record, then raft's answer.
+// onSnapshotInstalled continues after a snapshot's state is in place. The order is: first the state
+// file, then the log record, then Raft's response.
 func (g *raftGroup) onSnapshotInstalled(m *pb.Message, err error) {
 	if g.loop.groups[g.shard] != g {
 		return
@@ -394,7 +400,7 @@ func (g *raftGroup) writeToLog(m *pb.Message) {
 	g.cfg.RaftLog.Submit(w)
 }
 
-// deliverResponses sends the messages that had to wait for a storage write.
+// deliverResponses delivers the messages that had to wait for a storage write.
 func (g *raftGroup) deliverResponses(ms []*pb.Message) {
 	if g.rep.failure() != nil || g.loop.groups[g.shard] != g {
 		return
@@ -420,7 +426,7 @@ func (g *raftGroup) send(m *pb.Message) {
 		g.log.Info("sending snapshot", "shard", g.shard, "replica", to, "index", m.GetSnapshot().GetMetadata().GetIndex())
 	}
 	if g.loop.departed.shouldWithhold(box, g.shard, m) {
-		return // as if the line had lost it
+		return // as if the network had dropped the message
 	}
 	g.attachFingerprint(m)
 	b, err := proto.Marshal(m)
@@ -431,14 +437,14 @@ func (g *raftGroup) send(m *pb.Message) {
 	g.loop.enqueueMessage(box, func(f *frame) { f.Raft = append(f.Raft, raftMessage{g.shard, b}) }, len(b))
 }
 
-// onApplied is told by the applier: these entries are in the state, these conf
-// changes among them, in order; then raft's own answers.
+// onApplied is called when the applier has applied the entries up to index. It passes the
+// configuration changes among them to Raft, in order, and then delivers Raft's own responses.
 func (g *raftGroup) onApplied(changes []*pb.ConfChangeV2, index uint64, responses []*pb.Message) {
 	if g.loop.groups[g.shard] != g {
 		return
 	}
 	if g.snapshotPhase == snapshotInstalling {
-		changes = nil // raft has the membership of the snapshot, which is newer
+		changes = nil // Raft already has the snapshot's membership, which is newer
 	}
 	for _, cc := range changes {
 		g.rawNode.ApplyConfChange(cc)
@@ -451,9 +457,9 @@ func (g *raftGroup) onApplied(changes []*pb.ConfChangeV2, index uint64, response
 	g.deliverResponses(responses)
 }
 
-// isIdle reports whether every live replica of the group has everything and they
-// are a quorum, so that a leader may put it to sleep. A box that comes back wakes it
-// again. A leader without a quorum must stay awake: it has to find out and step down.
+// isIdle reports whether the leader may put the group to sleep: every online replica has all
+// entries, and those replicas form a quorum. A box that comes back online wakes the group again. A
+// leader without a quorum must stay awake, so that it notices and steps down.
 func (g *raftGroup) isIdle() bool {
 	st := g.rawNode.Status()
 	last, err := g.rep.Log.LastIndex()
@@ -474,7 +480,8 @@ func (g *raftGroup) isIdle() bool {
 	return !g.membership.IsJoint() && g.membership.IsMajority(live)
 }
 
-// sleepIfIdle puts an idle group that this replica leads to sleep, and tells the others.
+// sleepIfIdle puts the group to sleep if this replica leads it and it is idle, and notifies the
+// other replicas.
 func (g *raftGroup) sleepIfIdle() {
 	if g.asleep || !g.isLeader() || g.idleTicks < idleTicksBeforeSleep || !g.isIdle() {
 		return
@@ -490,13 +497,13 @@ func (g *raftGroup) sleepIfIdle() {
 	g.log.Debug("shard sleeps", "shard", g.shard, "term", g.term, "index", last)
 }
 
-// handleSleep obeys a leader's sleep when this replica agrees in every number.
+// handleSleep obeys a leader's sleep message if the local replica agrees with every value in it.
 func (g *raftGroup) handleSleep(s sleepMessage) {
 	last, err := g.rep.Log.LastIndex()
 	st := g.rawNode.BasicStatus()
 	if err != nil || s.To != g.id || s.Leader != g.leaderID || s.Term != st.GetTerm() ||
 		s.Index != last || st.GetCommit() != last || st.Applied != last || g.snapshotPhase == snapshotInstalling {
-		return // stays awake: the digest of the next beats will tell the leader
+		return // stay awake; the digest in the next heartbeats informs the leader
 	}
 	g.asleep = true
 }

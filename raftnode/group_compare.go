@@ -15,16 +15,19 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// Raft takes it for granted that what was committed once is in the log of every later leader. A disk that
-// forgets breaks that, and raft does not look. So replicas compare: entries when they come, a snapshot
-// before it takes the place of a state, and the sums of their states. Who differs from the leader parts (eras_diverged.go).
+// Raft assumes that a committed entry is in the log of every later leader. A disk that loses
+// acknowledged writes breaks that assumption, and Raft does not check it. Replicas therefore
+// compare three things: entries as they arrive, a snapshot before it replaces a state, and the
+// checksums of their states. A replica that differs from the leader has diverged
+// (eras_diverged.go).
 
-// isConsistent reports whether raft may hear a message, which is held against what is here.
+// isConsistent compares a message with the local log and state, and reports whether it may be
+// passed to Raft.
 func (g *raftGroup) isConsistent(from ident.BoxID, m *pb.Message) bool {
 	st := g.rawNode.BasicStatus()
 	// mutant: believe whoever has committed more
 	if m.GetTerm() < st.GetTerm() || g.snapshotPhase == snapshotInstalling {
-		return true // raft does not believe it; a snapshot was compared
+		return true // Raft ignores an old term, and a snapshot was already compared
 	}
 	switch m.GetType() {
 	case pb.MsgAppResp:
@@ -35,25 +38,26 @@ func (g *raftGroup) isConsistent(from ident.BoxID, m *pb.Message) bool {
 			g.hooks.onDiverged(g, from, m.GetTerm(), m.GetCommit())
 			return false
 		}
-		return index == 0 || index > st.GetCommit() // else it comes again, when that is applied
+		return index == 0 || index > st.GetCommit() // otherwise the message is sent again once that index is applied
 	}
 	return true
 }
 
-// checkAppendResponse refuses the word of a replica that it has more of the log than its leader. The first entry of
-// the next leader shows who differs.
+// checkAppendResponse rejects a follower's claim to have more of the log than its leader. The first
+// entry of the next leader reveals which replica differs.
 func (g *raftGroup) checkAppendResponse(m *pb.Message) bool {
 	if !g.isLeader() || m.GetTerm() != g.term || m.GetReject() || m.GetIndex() <= g.lastIndex {
 		return true
 	}
-	if g.watermarks.IsEnabled() { // a box of level 1 would say so to every leader
+	if g.watermarks.IsEnabled() { // a box at format level 1 would make the same claim to every leader
 		g.loop.jumpToDistantTerm(g.rep, vouchRequest{Replica: ident.ReplicaID(m.GetFrom())})
 	}
 	return false
 }
 
-// firstDifference returns the first index at which a leader's message names another entry than is here, zero
-// when there is none. A twin has the same term: two have led it.
+// firstDifference returns the first index at which a leader's message names a different entry than
+// the local one, or zero if there is none. sameTerm is true if both entries have the same term,
+// which means that the term had two leaders.
 func (g *raftGroup) firstDifference(m *pb.Message) (index uint64, sameTerm bool) {
 	before := entry.Position{Term: m.GetLogTerm(), Index: m.GetIndex()}
 	if m.GetType() == pb.MsgSnap {
@@ -78,7 +82,7 @@ func (g *raftGroup) firstDifference(m *pb.Message) (index uint64, sameTerm bool)
 	return 0, false
 }
 
-// hasConflictingTerm reports whether the entry here at that index is known to be of another term.
+// hasConflictingTerm reports whether the local entry at p's index is known to have another term.
 func (r *replica) hasConflictingTerm(p entry.Position) bool {
 	index, term := r.State.Applied()
 	if p.Index <= index && p.Term > term || p.Index == index && p.Term != term {
@@ -88,7 +92,8 @@ func (r *replica) hasConflictingTerm(p entry.Position) bool {
 	return err == nil && logged != p.Term && r.LogContinuesState()
 }
 
-// entryFingerprint names an entry by its bytes. Raft's term and index do not do: both sides count their terms up from the same.
+// entryFingerprint identifies an entry by a checksum of its data. Raft's term and index are not
+// enough, because both sides of a split count their terms up from the same value.
 type entryFingerprint struct {
 	Position entry.Position `cbor:"1,keyasint"`
 	Checksum uint32         `cbor:"2,keyasint"` // CRC-32; zero for a leader's first entry, which is empty
@@ -98,7 +103,7 @@ func fingerprintOf(e *pb.Entry) entryFingerprint {
 	return entryFingerprint{entry.Position{Term: e.GetTerm(), Index: e.GetIndex()}, crc32.ChecksumIEEE(e.GetData())}
 }
 
-// fingerprintAt returns the witness of an entry, if the log has it on disk.
+// fingerprintAt returns the fingerprint of an entry, if the log has that entry on disk.
 func (r *replica) fingerprintAt(index uint64) (entryFingerprint, bool) {
 	if _, err := r.Log.Term(index); err != nil {
 		return entryFingerprint{}, false
@@ -110,12 +115,15 @@ func (r *replica) fingerprintAt(index uint64) (entryFingerprint, bool) {
 	return fingerprintOf(local[0]), true
 }
 
+// hasConflictingData reports whether the local log has an entry with the same term and index as w,
+// but different data.
 func (r *replica) hasConflictingData(w entryFingerprint) bool {
 	local, ok := r.fingerprintAt(w.Position.Index)
 	return ok && local.Position == w.Position && local != w
 }
 
-// attachFingerprint names the last entry that is not empty before those of a message, for a replica that was not compared yet.
+// attachFingerprint adds to an append message the fingerprint of the last non-empty entry before
+// the entries of the message. It does so only for a replica that has not been compared yet.
 func (g *raftGroup) attachFingerprint(m *pb.Message) {
 	if m.GetType() != pb.MsgApp || g.isStateVerified(ident.ReplicaID(m.GetTo())) {
 		return
@@ -128,10 +136,11 @@ func (g *raftGroup) attachFingerprint(m *pb.Message) {
 	}
 }
 
-// errDiverged says that a state of another box lacks something that was decided here.
+// errDiverged means that the state of another box lacks something that was committed here.
 var errDiverged = errors.New("the states have parted")
 
-// checkContainedIn returns errDiverged unless the state in a file has all that this one has.
+// checkContainedIn returns [errDiverged] unless the state in the file at path contains everything
+// that the local state has.
 func (r *replica) checkContainedIn(path string) error {
 	// mutant: take a snapshot unseen
 	if r.AppliedIndex() <= 1 {
@@ -152,13 +161,14 @@ func (r *replica) checkContainedIn(path string) error {
 	})
 }
 
-// stateComparison is what a leader found when it last compared the state of a replica with its own.
+// stateComparison is the result of the leader's last comparison of a replica's state with its own.
 type stateComparison struct {
 	reported stateChecksum
 	equal    bool
 }
 
-// checksumAt returns the sum of the state here after an entry, zero when it is not known.
+// checksumAt returns the checksum of the local state after the entry at index, or the zero value if
+// that is unknown.
 func (g *raftGroup) checksumAt(index uint64) stateChecksum {
 	if sum, ok := g.rep.State.ChecksumSumAt(index); ok && index > 0 && g.rep.failure() == nil {
 		return stateChecksum{index, sum}
@@ -166,27 +176,31 @@ func (g *raftGroup) checksumAt(index uint64) stateChecksum {
 	return stateChecksum{}
 }
 
-// compareChecksum compares what a replica has told, if that can be done.
+// compareChecksum compares the checksum that a replica has reported with the local one, if the
+// local one is known for that index.
 func (g *raftGroup) compareChecksum(id ident.ReplicaID, reported stateChecksum) {
 	if own := g.checksumAt(reported.Index); own.Index != 0 {
 		g.comparisons[id] = stateComparison{reported, own == reported}
 	}
 }
 
-// isStateVerified reports whether the state of a replica was found to be this leader's. Below level 2 nobody can tell.
+// isStateVerified reports whether a replica's state was found to equal this leader's. Below format
+// level 2 states cannot be compared, and the result is always true.
 func (g *raftGroup) isStateVerified(id ident.ReplicaID) bool {
 	// mutant: complete without comparing
 	return id == g.id || g.comparisons[id].equal || !g.watermarks.IsEnabled()
 }
 
-// needsComparison reports whether the state here has changed since that of a replica was found to be the same.
+// needsComparison reports whether a replica's state has not been found equal yet, or the local
+// state has changed since it was.
 func (g *raftGroup) needsComparison(id ident.ReplicaID) bool {
 	l := g.comparisons[id]
 	return g.watermarks.IsEnabled() && (!l.equal || l.reported.Index != g.rep.AppliedIndex())
 }
 
-// expectedChecksum returns the sum that a replica should have told, zero when it did. Where most voters
-// told what it did, it is this state that is wrong, and they are to lead.
+// expectedChecksum returns the checksum that a replica should have reported, or the zero value if
+// it did. If most voters reported the same checksum as that replica, the local state is the wrong
+// one, and leadership is transferred to them.
 func (g *raftGroup) expectedChecksum(id ident.ReplicaID) stateChecksum {
 	l := g.comparisons[id]
 	if l.equal || l.reported.Index == 0 {
@@ -199,15 +213,17 @@ func (g *raftGroup) expectedChecksum(id ident.ReplicaID) stateChecksum {
 	return g.checksumAt(l.reported.Index)
 }
 
-// handleExpectedChecksum takes it from a box.
+// handleExpectedChecksum handles the checksum that a box expected of this replica. If that box is
+// the leader and the checksum differs, the replica has diverged.
 func (g *raftGroup) handleExpectedChecksum(from ident.BoxID, v stateChecksum) {
 	if own := g.checksumAt(v.Index); own.Index != 0 && own != v && from == g.leaderBox() {
 		g.hooks.onDiverged(g, from, g.term, v.Index)
 	}
 }
 
-// reproposeDroppedWrites offers the writes again that raft is about to take out of the log here. It believes that
-// nobody was answered; but their leader may have been, by this box, and have forgotten. They count once.
+// reproposeDroppedWrites proposes again the writes that Raft is about to remove from the local log.
+// Raft assumes that they were never acknowledged. However, this box may have acknowledged them to
+// their leader, and that leader may have lost them since. Each write still takes effect only once.
 func (g *raftGroup) reproposeDroppedWrites(m *pb.Message) {
 	from := g.rep.AppliedIndex() + 1
 	if entries := m.GetEntries(); m.GetSnapshot().GetMetadata().GetIndex() == 0 {
@@ -217,7 +233,7 @@ func (g *raftGroup) reproposeDroppedWrites(m *pb.Message) {
 		from = entries[0].GetIndex()
 	}
 	var ws []catalog.Write
-	_ = g.rep.ForEachEntry(from, func(e *pb.Entry) error { // what cannot be read, its author may have
+	_ = g.rep.ForEachEntry(from, func(e *pb.Entry) error { // the author of an unreadable write may still have it
 		if w, ok := entry.ExtractWrite(e); ok && w.Op.Kind != catalog.Cleanup {
 			ws = append(ws, w)
 		}

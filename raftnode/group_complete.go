@@ -2,18 +2,18 @@ package raftnode
 
 import "redhen/provision/ident"
 
-// chunkProgress is what a leader knows of a replica's chunks: those of every entry up
-// to index to, of the applied ones, are at its box.
+// chunkProgress is what a leader knows about a replica's chunks. The replica has applied the
+// entries up to applied, and its box has the chunks of every entry up to completeTo.
 type chunkProgress struct{ completeTo, applied uint64 }
 
 func (w chunkProgress) isComplete() bool { return w.completeTo > 0 && w.completeTo == w.applied }
 
-// mayMissChunks reports whether a box is not known to have every chunk of a shard.
-// What a box does not say counts as missing.
+// mayMissChunks reports whether a box is not known to have every chunk of a shard. Chunks that a
+// box has not reported count as missing.
 func (l *raftLoop) mayMissChunks(box ident.BoxID, shard ident.ShardID) bool {
 	g := l.groups[shard]
 	switch {
-	case shard == ident.CircleShard: // it has none
+	case shard == ident.CircleShard: // the circle shard has no chunks
 		return false
 	case g == nil:
 		return true
@@ -23,8 +23,8 @@ func (l *raftLoop) mayMissChunks(box ident.BoxID, shard ident.ShardID) bool {
 	return !g.chunkProgress[g.membership.ReplicaOnBox(box)].isComplete()
 }
 
-// progressRequest asks the replicas that are not known to be complete and alike; of a shard that is
-// so everywhere there is nothing to ask.
+// requestProgress queries the replicas that are not known to have all chunks and the same state as
+// the leader. If all replicas are known to, it sends nothing.
 func (g *raftGroup) requestProgress() {
 	for id, box := range g.membership.BoxByReplica {
 		w, sending := g.chunkProgress[id], !g.snapshotsInFlight[id].IsZero()
@@ -37,7 +37,7 @@ func (g *raftGroup) requestProgress() {
 	}
 }
 
-// progressReport says to a shard's leader whether the replica here has every chunk.
+// reportProgressToLeader tells the shard's leader whether the local replica has every chunk.
 func (l *raftLoop) reportProgressToLeader(rep *replica) {
 	g := l.groupOf(rep)
 	if g == nil || g.isLeader() || g.leaderBox() == "" {
@@ -49,7 +49,7 @@ func (l *raftLoop) reportProgressToLeader(rep *replica) {
 func (g *raftGroup) sendProgress(to ident.BoxID, withChecksum bool) {
 	t := progressReport{Shard: g.shard, From: g.id, ReceivingSnapshot: g.snapshotPhase != snapshotNone, Applied: g.rep.AppliedIndex()}
 	if g.rep.failure() == nil {
-		t.CompleteTo = g.rep.missing.completeTo(t.Applied) // Applied was read before: a later entry may want more
+		t.CompleteTo = g.rep.missing.completeTo(t.Applied) // Applied was read first, because a later entry may need more chunks
 	}
 	if withChecksum {
 		t.Checksum = g.checksumAt(t.Applied)
@@ -57,9 +57,9 @@ func (g *raftGroup) sendProgress(to ident.BoxID, withChecksum bool) {
 	g.loop.enqueueMessage(to, func(f *frame) { f.ProgressReports = append(f.ProgressReports, t) }, 32)
 }
 
-// handleProgress notes it. Of a snapshot it says whether that has arrived, or was never
-// heard of: raft itself would wait for ever for an answer that was lost, or for the
-// answer to a message that was.
+// handleProgress records a replica's progress report. The report also shows whether a snapshot has
+// arrived or its message was never received. Raft by itself would wait forever if the snapshot
+// message or the response to it was lost.
 func (g *raftGroup) handleProgress(t progressReport) {
 	g.chunkProgress[t.From] = chunkProgress{min(t.CompleteTo, t.Applied), t.Applied}
 	g.compareChecksum(t.From, t.Checksum)
@@ -73,7 +73,8 @@ func (g *raftGroup) handleProgress(t progressReport) {
 	}
 }
 
-// forgetProgress is told of a box that has restarted: it must say again what it has.
+// forgetProgress discards what is known about the replicas of a box that has restarted. The box
+// must report its progress again.
 func (l *raftLoop) forgetProgress(box ident.BoxID) {
 	for _, g := range l.groups {
 		delete(g.chunkProgress, g.membership.ReplicaOnBox(box))

@@ -11,31 +11,36 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// Raft's own timers are long, and stand still in a group that sleeps. A voter whose leader's box is overdue does not wait for
-// them: it forgets the leader, and asks whether it would be elected (PreVote). That changes nothing while the others still hear
-// the leader. Else they all ask at the same moment, and would split their votes: so each answers only the best that it knows of.
-// Raft alone decides who may win; where haste does not find a leader soon, its timers do.
+// Raft's own election timers are long, and they do not run in a sleeping group. A voter whose
+// leader's box is overdue does not wait for them. It forgets the leader and starts a PreVote, which
+// has no effect while the other voters still hear the leader. If they do not, they all campaign at
+// the same moment and would split the vote. Each voter therefore answers only the best candidate
+// that it knows of. Raft alone decides who may win. If this fast election does not produce a leader
+// soon, Raft's timers do.
 
-// fastElection is an election that does not wait for raft's timers. The zero value is none.
+// fastElection is an election that does not wait for Raft's timers. The zero value means that none
+// is in progress.
 type fastElection struct {
-	ticksLeft       int               // ticks
-	retryTicks      int               // ticks for one try
-	ticksUntilRetry int               // ticks until the next
-	bestCandidate   electionCandidate // of those that have asked; zero: none that could win
+	ticksLeft       int               // ticks until the fast election is abandoned
+	retryTicks      int               // ticks per attempt
+	ticksUntilRetry int               // ticks until the next attempt
+	bestCandidate   electionCandidate // bestCandidate candidate so far; zero if there is none that could win
 }
 
-// electionCandidate is a replica that asks for votes, and where its log ends.
+// electionCandidate is a replica that asks for votes, with the position at which its log ends.
 type electionCandidate struct {
 	id     ident.ReplicaID
 	logEnd entry.Position
 }
 
-// isBetterThan reports whether the log is longer, or as long and the number lower.
+// isBetterThan reports whether b has a longer log than o, or an equally long log and a lower
+// replica ID.
 func (b electionCandidate) isBetterThan(o electionCandidate) bool {
 	return b.id != 0 && (o.id == 0 || cmp.Or(b.logEnd.Compare(o.logEnd), cmp.Compare(o.id, b.id)) > 0)
 }
 
-// replaceOverdueLeader looks for other leaders than one that is overdue, where a majority is left. One try is given so much time.
+// replaceOverdueLeader starts a fast election in each group that the overdue box leads, provided
+// that a majority of the voters remains. Each attempt lasts attemptTime.
 func (l *raftLoop) replaceOverdueLeader(box ident.BoxID, attemptTime time.Duration) {
 	for _, g := range l.groups {
 		if g.leaderBox() != box || g.isSuspended() || !g.membership.IsIncomingOrOutgoingVoter(g.id) || !g.membership.IsMajority(g.membership.FilterReplicasByBox(l.heartbeats.isResponsive)) {
@@ -43,7 +48,7 @@ func (l *raftLoop) replaceOverdueLeader(box ident.BoxID, attemptTime time.Durati
 		}
 		g.log.Info("leader is overdue", "shard", g.shard, "box", box.Short())
 		g.wake()
-		_ = g.rawNode.ForgetLeader() // else it would refuse the others for its sake; no follower fails in that
+		_ = g.rawNode.ForgetLeader() // otherwise Raft would reject other candidates; never fails on a follower
 		g.fastElection = fastElection{ticksLeft: raftElectionTicks, retryTicks: int(attemptTime/l.cfg.TickInterval) + 1}
 		if !g.rep.isBehindWatermark() {
 			g.fastElection.bestCandidate = electionCandidate{g.id, g.rep.LastLogPosition()}
@@ -52,10 +57,10 @@ func (l *raftLoop) replaceOverdueLeader(box ident.BoxID, attemptTime time.Durati
 	}
 }
 
-// campaignIfBest asks for votes, unless a better one has.
+// campaignIfBest asks for votes, unless a better candidate has already done so.
 func (g *raftGroup) campaignIfBest() {
 	if g.fastElection.ticksUntilRetry = g.fastElection.retryTicks; g.fastElection.bestCandidate.id == g.id {
-		_ = g.rawNode.Campaign() // raft itself judges whether this replica can win
+		_ = g.rawNode.Campaign() // Raft itself checks whether this replica can win
 	}
 }
 
@@ -69,7 +74,8 @@ func (g *raftGroup) tickFastElection() {
 	}
 }
 
-// wouldSplitVote reports whether a message would help another than the best to stand.
+// wouldSplitVote reports whether a message would help a replica other than the best candidate to
+// campaign.
 func (g *raftGroup) wouldSplitVote(m *pb.Message) bool {
 	h := &g.fastElection
 	if h.ticksLeft == 0 {
@@ -84,7 +90,7 @@ func (g *raftGroup) wouldSplitVote(m *pb.Message) bool {
 			h.bestCandidate = sender
 			return false
 		}
-		if g.rawNode.BasicStatus().RaftState == raft.StatePreCandidate { // when it was asked, it may still have had its leader
+		if g.rawNode.BasicStatus().RaftState == raft.StatePreCandidate { // the sender may still have had a leader when this replica first asked
 			g.campaignIfBest()
 			g.markDirty()
 		}

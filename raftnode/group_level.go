@@ -9,13 +9,14 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// Only a SetBoxSettings raises the circle's level, and at level 1 Apply must stay as old boxes have it. So the rest is the
-// leader's: it alone can know the state that an entry will meet, and say settings again without undoing a change.
-// All of this is on the loop.
+// Only a SetBoxSettings command raises the circle's format level, and at level 1 the state machine must
+// behave exactly as it does on old boxes. Everything else is therefore the leader's job. Only the
+// leader can know the state that an entry will be applied to, so only it can resubmit settings
+// without undoing a change. All code in this file runs on the Raft loop.
 
 var errBoxLevelsUnconfirmed = errors.New("what the boxes read is not settled")
 
-// raiseLevelIfReady has the level rise once the last old box has left.
+// raiseLevelIfReady raises the format level once the last outdated box has left the circle.
 func (l *raftLoop) raiseLevelIfReady() {
 	g := l.groups[ident.CircleShard]
 	if g == nil || !g.isLeader() || !g.isFullyApplied() {
@@ -36,8 +37,9 @@ func (l *raftLoop) raiseLevelIfReady() {
 	}
 }
 
-// checkCommandLevel keeps a command out of the log that a box could not read, whatever its proposer took the level to be.
-// One that may raise the level waits until it is sure what all boxes read.
+// checkCommandLevel keeps a command that some box could not read out of the log, whatever level its
+// proposer assumed. A command that may raise the level is refused until it is certain which level
+// each box reads.
 func (g *raftGroup) checkCommandLevel(body []byte) error {
 	c, err := circlestate.DecodeCommand(body)
 	switch level := g.circle.Level(); {
@@ -51,15 +53,17 @@ func (g *raftGroup) checkCommandLevel(body []byte) error {
 	return nil
 }
 
-// isFullyApplied reports whether the state here is that which the leader's next entry will meet.
+// isFullyApplied reports whether the local state is the one that the leader's next entry will be
+// applied to.
 func (g *raftGroup) isFullyApplied() bool {
 	if g.dirty {
-		g.processReady() // tail does not count what was proposed a moment ago
+		g.processReady() // lastIndex does not yet include what was just proposed
 	}
 	return g.rep.failure() == nil && g.rep.AppliedIndex() >= g.lastIndex
 }
 
-// confirmBoxLevels reports whether no box counts with what it read before it was admitted again, and else sees to that.
+// confirmBoxLevels reports whether no box is still recorded with the level that it read before it
+// was readmitted. If one is, the method proposes to clear that record.
 func (g *raftGroup) confirmBoxLevels() bool {
 	var resets []circlestate.Command
 	err := g.circle.ViewCircleState(func(v circlestate.View) error {
@@ -75,9 +79,10 @@ func (g *raftGroup) confirmBoxLevels() bool {
 	return len(resets) == 0
 }
 
-// proposeSettings proposes a SetBoxSettings that nobody waits for: what is lost is said again at a later beat.
+// proposeSettings proposes a SetBoxSettings command without waiting for it. If the command is lost, it is
+// proposed again at a later heartbeat.
 func (g *raftGroup) proposeSettings(c circlestate.Command) {
-	c.Time = max(g.now().UnixMilli(), c.SetBoxSettings.Settings.UpdatingUntil) // never refused, whatever clock set Updating
+	c.Time = max(g.now().UnixMilli(), c.SetBoxSettings.Settings.UpdatingUntil) // so that it is never rejected, whichever clock set Updating
 	b, err := circlestate.EncodeCommand(c)
 	if err == nil {
 		g.wake()

@@ -19,7 +19,8 @@ func mustSucceed(t *testing.T, errs ...error) {
 	}
 }
 
-// withOneLevel1Box runs a test in a circle of three, of which c reads level 1 alone.
+// withOneLevel1Box runs a test in a circle of three boxes, of which box c reads only format level
+// 1.
 func withOneLevel1Box(t *testing.T, test func(t *testing.T, ctx context.Context, c *raftnodetest.Circle)) {
 	withCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitUntilAllVote(t, ctx, c.AllBoxes(), ident.CircleShard)
@@ -70,7 +71,7 @@ func TestLevel_UpgradeKeepsConcurrentSettings(t *testing.T) {
 		if !shardStatusAt(t, ctx, a, ident.CircleShard).IsLeader || a.Node.Level() != 1 {
 			t.Fatal("a is not about to raise the level")
 		}
-		c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()}) // the change waits in the log for more than a beat
+		c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()}) // the change stays uncommitted for more than one heartbeat
 		time.AfterFunc(1200*time.Millisecond, c.Mesh.Heal)
 		mustSucceed(t, a.UpdateSettings(ctx, func(s *circlestate.BoxSettings) { s.CircleQuota = 5 }))
 		time.Sleep(5 * time.Second)
@@ -105,7 +106,7 @@ func TestLevel_AdmissionSurvivesConcurrentUpgrade(t *testing.T) {
 		c.Mesh.Partition([]ident.BoxID{c.Box("a").Key.BoxID()})
 		mustSucceed(t, c.Box("c").AnnounceLevel(ctx, 2))
 		time.AfterFunc(time.Second, c.Mesh.Heal)
-		_, err := c.AddBox(ctx, "d", "d house") // by a, which knows of level 1
+		_, err := c.AddBox(ctx, "d", "d house") // admitted by a, which still sees level 1
 		mustSucceed(t, err)
 	})
 }

@@ -7,7 +7,8 @@ import (
 	"go.etcd.io/raft/v3"
 )
 
-// raftLogger hands raft's own words to slog: what it calls info is our debug.
+// raftLogger adapts Raft's logger interface to slog. Raft's info messages are logged at debug
+// level.
 type raftLogger struct{ log *slog.Logger }
 
 var _ raft.Logger = raftLogger{}

@@ -13,8 +13,8 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// reconcileMemberships brings the memberships of the shards that this box leads nearer to
-// their placements. On the loop.
+// reconcileMemberships moves the membership of each shard that this box leads towards its
+// placement. It runs on the Raft loop.
 func (l *raftLoop) reconcileMemberships() {
 	wanted := l.placements.current(l.circle)
 	for shard, g := range l.groups {
@@ -34,9 +34,9 @@ func (l *raftLoop) reconcileMemberships() {
 	}
 }
 
-// reconcileMembership proposes at most one change of membership: a new replica joins as a
-// learner; one that has everything becomes a voter, in one joint change with those
-// that go; one that is not wanted goes.
+// reconcileMembership proposes at most one membership change. A new replica joins as a learner. A
+// learner that has caught up becomes a voter, in one joint change with the voters that leave. A
+// replica that is no longer wanted is removed.
 func (g *raftGroup) reconcileMembership(want []placement.Replica) {
 	if g.membership.IsJoint() || g.rep.failure() != nil {
 		return
@@ -72,9 +72,9 @@ func (g *raftGroup) removeLearner(want []placement.Replica) bool {
 	return false
 }
 
-// changeVoters moves to the wanted voters when those that are new have every
-// entry and every chunk, and nothing promised would be lost with those that go. While the shard grows it
-// takes them one by one; a swap is one joint change.
+// changeVoters moves towards the wanted voters. It acts only when the new voters have every entry
+// and every chunk, and no acknowledged data would be lost with the voters that leave. While the
+// shard grows, it adds voters one at a time. A swap of voters is one joint change.
 func (g *raftGroup) changeVoters(want []placement.Replica) bool {
 	current := g.membership.Voters()
 	target, held := g.targetVoters(want)
@@ -86,10 +86,10 @@ func (g *raftGroup) changeVoters(want []placement.Replica) bool {
 	promotable := slices.DeleteFunc(slices.Clone(arriving), func(id ident.ReplicaID) bool { return !g.isPromotable(id) })
 	switch {
 	case len(current) == 1 && len(promotable) == 1 && !g.hasStableContact(promotable[0]):
-		return false // of two voters both are needed; of three any may be away, so they do not wait
+		return false // two voters are both needed; one of three may be offline, so going to three does not wait
 	case len(promotable) == len(arriving):
 	case len(promotable) > 0 && len(leaving) == 0 && len(current) < len(target):
-		promotable = promotable[:1] // one of several; the rest follows
+		promotable = promotable[:1] // one of several; the others follow later
 	default:
 		return false
 	}
@@ -97,7 +97,7 @@ func (g *raftGroup) changeVoters(want []placement.Replica) bool {
 		return false
 	}
 	if len(leaving) == len(current) {
-		return g.proposeVoterSwap(promotable, nil, want) // no voter stays who could lead: first the new ones get their votes
+		return g.proposeVoterSwap(promotable, nil, want) // no remaining voter could lead, so promote the new ones first
 	}
 	if slices.Contains(leaving, g.id) {
 		return g.transferLeadership(target)
@@ -105,9 +105,9 @@ func (g *raftGroup) changeVoters(want []placement.Replica) bool {
 	return g.proposeVoterSwap(promotable, leaving, want)
 }
 
-// targetVoters returns the wanted voters. Where a box is to hold a new replica and
-// still holds an old one, which votes, the old one stands for it: a box holds one
-// replica of a shard at a time. Those are returned in held as well.
+// targetVoters returns the wanted voters. A box holds only one replica of a shard at a time. If a
+// box is to get a new replica and still holds an old one that votes, the old replica therefore
+// takes the place of the new one. Such old replicas are also returned in held.
 func (g *raftGroup) targetVoters(want []placement.Replica) (target, held []ident.ReplicaID) {
 	for _, r := range want {
 		if r.Role != placement.Voter {
@@ -123,8 +123,8 @@ func (g *raftGroup) targetVoters(want []placement.Replica) (target, held []ident
 	return target, held
 }
 
-// demoteOldReplica takes the vote from an old replica whose box is to hold a new one, as
-// long as two voters stay that have everything.
+// demoteOldReplica takes the vote from an old replica whose box is to hold a new one, provided that
+// two voters remain that have everything.
 func (g *raftGroup) demoteOldReplica(held, current []ident.ReplicaID, want []placement.Replica) bool {
 	if len(held) == 0 || len(current) < 3 {
 		return false
@@ -140,7 +140,7 @@ func (g *raftGroup) demoteOldReplica(held, current []ident.ReplicaID, want []pla
 	return g.proposeVoterSwap(nil, leaving, want)
 }
 
-// subtractIDs returns the members of a that are not in b.
+// subtractIDs returns the elements of a that are not in b.
 func subtractIDs(a, b []ident.ReplicaID) []ident.ReplicaID {
 	return slices.DeleteFunc(slices.Clone(a), func(id ident.ReplicaID) bool { return slices.Contains(b, id) })
 }
@@ -160,8 +160,9 @@ func (g *raftGroup) proposeVoterSwap(arriving, leaving []ident.ReplicaID, want [
 	return len(list) > 0 && g.proposeConfChange(nil, list...)
 }
 
-// isPromotable reports whether a learner may become a voter: heard, with every entry that
-// there was one beat ago and every chunk but those of the last few.
+// isPromotable reports whether a learner may become a voter. Its box must be online, and it must
+// have every entry that existed one heartbeat ago and all chunks except those of the last few
+// entries.
 func (g *raftGroup) isPromotable(id ident.ReplicaID) bool {
 	box := g.boxOf(id)
 	pr, ok := g.rawNode.Status().Progress[uint64(id)]
@@ -175,12 +176,14 @@ func (g *raftGroup) isPromotable(id ident.ReplicaID) bool {
 	return true
 }
 
-// hasStableContact reports whether the box of a replica has been heard without a break for long.
+// hasStableContact reports whether a replica's box has been online without interruption for
+// [Config.SecondVoterDelay].
 func (g *raftGroup) hasStableContact(id ident.ReplicaID) bool {
 	return g.now().Sub(g.loop.heartbeats.onlineSince(g.boxOf(id))) >= g.cfg.SecondVoterDelay
 }
 
-// transferLeadership moves leadership to a voter that stays.
+// transferLeadership transfers leadership to one of the target replicas that is a voter and online.
+// It reports whether there was one.
 func (g *raftGroup) transferLeadership(target []ident.ReplicaID) bool {
 	for _, id := range target {
 		if g.membership.IsVoter(id) && g.loop.heartbeats.isOnline(g.boxOf(id)) {
@@ -200,8 +203,8 @@ func containsReplica(want []placement.Replica, id ident.ReplicaID) bool {
 	return slices.ContainsFunc(want, func(r placement.Replica) bool { return r.ID == id })
 }
 
-// proposeConfChange proposes a change of membership; several parts are one joint change,
-// which raft leaves by itself.
+// proposeConfChange proposes a membership change. Several parts form one joint configuration, which
+// Raft leaves automatically.
 func (g *raftGroup) proposeConfChange(boxes map[ident.ReplicaID]ident.BoxID, parts ...*pb.ConfChangeSingle) bool {
 	cc := &pb.ConfChangeV2{Changes: parts}
 	if len(boxes) > 0 {
@@ -218,8 +221,8 @@ func (g *raftGroup) proposeConfChange(boxes map[ident.ReplicaID]ident.BoxID, par
 	return true
 }
 
-// bestSuccessor returns the voter elsewhere that has most of the log, zero when there is
-// none or this box does not lead.
+// bestSuccessor returns the online voter on another box that has most of the log. It returns zero
+// if there is none, or if this box is not the leader.
 func (g *raftGroup) bestSuccessor() ident.ReplicaID {
 	if !g.isLeader() {
 		return 0

@@ -2,11 +2,11 @@ package raftnode
 
 import "redhen/provision/ident"
 
-// membershipQuery asks the other holders of every shard whose placement does not name
-// the replica here any more whether it is still counted: a replica that is removed
-// while it is away, or that never hears of the commit of its removal, would stay
-// for ever, answer with old state and wait for a leader that does not know it. What
-// could not be made of the placements is tried again, too.
+// queryMembership asks the other holders whether the membership still includes the local replica,
+// for every shard whose placement no longer does. Without this query, a replica that was removed
+// while offline, or that never learned that its removal was committed, would stay forever. It would
+// answer from a stale state and wait for a leader that does not know it. The method also retries
+// the replicas that could not be created from the placements.
 func (l *raftLoop) queryMembership() {
 	if len(l.failedCreates) > 0 {
 		l.hooks.reconcile()
@@ -40,14 +40,14 @@ func (l *raftLoop) handleMembershipMessages(from ident.BoxID, f frame) {
 	}
 }
 
-// isRemovedMember reports whether the replica that asks was counted and is no more: what
-// is applied here includes all that it has applied, and does not count it. Since
-// numbers are never used again, that is for ever.
+// isRemovedMember reports whether the asking replica was a member and has been removed. That is the
+// case if the local state includes everything that the asker has applied, and its membership does
+// not list the asker. Replica IDs are never reused, so the answer is final.
 func (g *raftGroup) isRemovedMember(from ident.BoxID, q membershipQuery) bool {
 	return g.rep.failure() == nil && len(g.membership.BoxByReplica) > 0 && (g.rep.AppliedIndex() >= q.Applied || q.TrustLeader && g.isLeader()) && g.membership.BoxByReplica[q.From] != from
 }
 
-// setPlaced notes whether the placement names the replica here.
+// setPlaced records whether the placement lists the local replica.
 func (g *raftGroup) setPlaced(isPlaced bool) {
 	switch {
 	case isPlaced && (g.memberStatus == statusUnplaced || g.memberStatus == statusRemoved):

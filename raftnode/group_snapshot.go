@@ -17,16 +17,16 @@ import (
 	"redhen/raftnode/replica/replicadir"
 )
 
-// snapshotRef is what a snapshot message carries instead of the state: where to
-// fetch it, in parts that can be resumed, and what must arrive.
+// snapshotRef is what a snapshot message carries instead of the state. It says where to fetch the
+// state, in a resumable transfer, and how to verify the result.
 type snapshotRef struct {
 	Box  ident.BoxID `cbor:"1,keyasint"`
 	Name string      `cbor:"2,keyasint"`
-	Size int64       `cbor:"3,keyasint"` // bytes
+	Size int64       `cbor:"3,keyasint"` // in bytes
 	Hash [32]byte    `cbor:"4,keyasint"` // SHA-256 of the file
 }
 
-// localSnapshot is a copy of the state that other boxes may fetch.
+// localSnapshot is a copy of the local state that other boxes may fetch.
 type localSnapshot struct {
 	meta      *pb.SnapshotMetadata
 	ref       snapshotRef
@@ -34,9 +34,10 @@ type localSnapshot struct {
 	createdAt time.Time
 }
 
-// localSnapshot gives raft the last copy of the state, or has one made and says
-// that it is not there yet; raft asks again. A copy from before the last change of
-// membership is of no use to a replica that the change added: raft ignores it.
+// snapshotForRaft returns the latest copy of the state to Raft. If there is no usable copy, it
+// schedules one and reports that the snapshot is temporarily unavailable, and Raft asks again. A
+// copy from before the last membership change is not usable, because Raft on a replica that the
+// change added would ignore it.
 func (r *replica) snapshotForRaft() (*pb.Snapshot, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -50,7 +51,7 @@ func (r *replica) snapshotForRaft() (*pb.Snapshot, error) {
 	return nil, raft.ErrSnapshotTemporarilyUnavailable
 }
 
-// makeSnapshot copies the state into a file of its own and offers it.
+// makeSnapshot copies the state to a separate file and offers that file to other boxes.
 func (r *replica) makeSnapshot() {
 	s, err := r.copyState(r.Replica, r.Path)
 	r.mu.Lock()
@@ -67,7 +68,7 @@ func (r *replica) makeSnapshot() {
 	r.chunkSync.OfferFile(s.ref.Name, s.path)
 }
 
-// copyState copies a state into a file whose name begins with base.
+// copyState copies a state to a file whose name starts with prefix.
 func (r *replica) copyState(source *replicadir.Replica, prefix string) (*localSnapshot, error) {
 	path := fmt.Sprintf("%s%s%d", prefix, statedir.SuffixSnapshot, source.AppliedIndex())
 	c, err := source.State.WriteSnapshot(path)
@@ -84,8 +85,8 @@ func (r *replica) copyState(source *replicadir.Replica, prefix string) (*localSn
 	}, nil
 }
 
-// expireSnapshots forgets a copy that nobody fetched for long. One that is on its way
-// stays, and is the one that others get: their way may be long too.
+// expireSnapshots deletes a snapshot that no box has fetched for a long time. A snapshot that is
+// being sent is kept, and other boxes get the same one, because their transfers may be slow too.
 func (r *replica) expireSnapshots(sending bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -109,15 +110,15 @@ func (r *replica) withdrawSnapshot(s *localSnapshot) {
 	os.Remove(s.path)
 }
 
-// fetchSnapshot brings the state that a snapshot message names, then hands the
-// message to raft. One at a time; a partial file is continued by the next try.
+// fetchSnapshot downloads the state that a snapshot message refers to, and then passes the message
+// to Raft. Only one download runs at a time. The next attempt resumes a partial file.
 func (g *raftGroup) fetchSnapshot(from ident.BoxID, m *pb.Message) {
 	switch f := &g.snapshotFetch; {
 	case g.snapshotPhase == snapshotInstalling:
-		g.sendSnapshotFailure(from) // else its raft would wait for an answer
+		g.sendSnapshotFailure(from) // otherwise the sender's Raft would wait for a response
 		return
 	case g.snapshotPhase == snapshotNone:
-	case f.from != from && m.GetTerm() > f.term: // a new leader; the old one may be gone in the middle
+	case f.from != from && m.GetTerm() > f.term: // a new leader; the old one may have vanished during the transfer
 		f.startNext = func() { g.fetchSnapshot(from, m) }
 		f.cancel()
 		return
@@ -130,7 +131,7 @@ func (g *raftGroup) fetchSnapshot(from ident.BoxID, m *pb.Message) {
 		return
 	}
 	if m.GetSnapshot().GetMetadata().GetIndex() <= g.rep.AppliedIndex() {
-		g.stepRemote(from, m) // raft answers with what it has
+		g.stepRemote(from, m) // Raft responds with the index that it has
 		return
 	}
 	ctx, cancel := context.WithCancel(g.lifetime)
@@ -148,15 +149,16 @@ func (g *raftGroup) fetchSnapshot(from ident.BoxID, m *pb.Message) {
 	})
 }
 
-// snapshotFetch is a snapshot on its way here.
+// snapshotFetch describes a snapshot download in progress.
 type snapshotFetch struct {
 	from      ident.BoxID
 	term      uint64
 	cancel    context.CancelFunc
-	startNext func() // to be fetched instead, from a newer leader; nil when there is none
+	startNext func() // starts the download from a newer leader instead; nil if there is none
 }
 
-// removeReceivedSnapshots removes what came of earlier snapshots, all but the file at keep.
+// removeReceivedSnapshots deletes the files of earlier snapshot downloads, except for the file at
+// keep.
 func (r *replica) removeReceivedSnapshots(keep string) {
 	files, err := statedir.Glob(r.Path + statedir.SuffixReceivedSnapshot + "*")
 	if err != nil {
@@ -180,7 +182,7 @@ func (g *raftGroup) onSnapshotFetched(from ident.BoxID, m *pb.Message, err error
 		return
 	}
 	if index := m.GetSnapshot().GetMetadata().GetIndex(); errors.Is(err, errDiverged) && index > g.rep.AppliedIndex() {
-		_ = os.Rename(g.rep.receivedSnapshotPath(index), g.replicaDir.ShardPath(g.shard, statedir.SuffixPeerState)) // else it comes once more
+		_ = os.Rename(g.rep.receivedSnapshotPath(index), g.replicaDir.ShardPath(g.shard, statedir.SuffixPeerState)) // on error, the state is fetched again
 		g.hooks.onDiverged(g, from, m.GetTerm(), index)
 	}
 	if err == nil {
@@ -195,21 +197,21 @@ func (g *raftGroup) onSnapshotFetched(from ident.BoxID, m *pb.Message, err error
 	g.sendSnapshotFailure(from)
 }
 
-// sendSnapshotFailure has the sender of a snapshot begin anew.
+// sendSnapshotFailure tells the sender of a snapshot to start over.
 func (g *raftGroup) sendSnapshotFailure(to ident.BoxID) {
 	lost := snapshotFailure{g.shard, g.id}
 	g.loop.enqueueMessage(to, func(f *frame) { f.SnapshotFailures = append(f.SnapshotFailures, lost) }, 32)
 }
 
-// handleSnapshotFailure lets raft try again.
+// handleSnapshotFailure reports a failed snapshot to Raft, so that Raft tries again.
 func (g *raftGroup) handleSnapshotFailure(l snapshotFailure) {
 	delete(g.snapshotsInFlight, l.From)
 	g.rawNode.ReportSnapshot(uint64(l.From), raft.SnapshotFailure)
 	g.markDirty()
 }
 
-// checkSnapshotsInFlight ends the sending of those that arrived, and gives up on those
-// of which nothing was heard: their box may have restarted in the middle.
+// checkSnapshotsInFlight stops tracking the snapshots that have arrived. It also abandons those for
+// which no response came, because the receiving box may have restarted during the transfer.
 func (g *raftGroup) checkSnapshotsInFlight() {
 	if len(g.snapshotsInFlight) == 0 {
 		return
@@ -226,8 +228,8 @@ func (g *raftGroup) checkSnapshotsInFlight() {
 	}
 }
 
-// restartSnapshotsTo begins anew the snapshots under way to a box that is new, back or
-// restarted: what it had of them may be gone, and raft would wait for its answer.
+// restartSnapshotsTo restarts the snapshots in flight to a box that is new, back online or
+// restarted. The box may have lost what it had received, and Raft would wait for its response.
 func (l *raftLoop) restartSnapshotsTo(box ident.BoxID) {
 	for _, g := range l.groups {
 		if id := g.membership.ReplicaOnBox(box); id != 0 && !g.snapshotsInFlight[id].IsZero() {

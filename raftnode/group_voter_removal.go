@@ -9,16 +9,16 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// writeHold holds back, for a moment, writes whose chunks too few of the voters to come
-// have, so that a voter may leave although people go on writing.
+// writeHold briefly delays writes whose chunks are on too few of the future voters. That lets a
+// voter leave although users keep writing.
 type writeHold struct {
-	futureVoters []ident.ReplicaID // the voters to come
-	startIndex   uint64            // the last entry when it was pulled: it does not bind those up to it
+	futureVoters []ident.ReplicaID // the future voters
+	startIndex   uint64            // last index when the hold began; entries up to it were not checked
 	startedAt    time.Time
-	delayedWrite bool // it held a write back: the next ones go on for a while
+	delayedWrite bool // a write was delayed, so the next ones pass for a while
 }
 
-// cooldown is how long after it was pulled the brake may be pulled again.
+// cooldown returns how long after its start the hold may be started again.
 func (b writeHold) cooldown() time.Duration {
 	if b.delayedWrite {
 		return writeHoldDuration + writeHoldCooldown
@@ -26,7 +26,7 @@ func (b writeHold) cooldown() time.Duration {
 	return writeHoldDuration
 }
 
-// shouldDelayWrite reports whether a write with these holders of its chunks must wait.
+// shouldDelayWrite reports whether a write whose chunks are at the given holders must wait.
 func (g *raftGroup) shouldDelayWrite(holders []ident.ReplicaID) bool {
 	if len(holders) == 0 || !g.isHoldingWrites(g.writeHold.futureVoters) || confstate.IsMajorityOf(g.writeHold.futureVoters, holders) {
 		return false
@@ -39,11 +39,11 @@ func (g *raftGroup) isHoldingWrites(target []ident.ReplicaID) bool {
 	return len(target) > 0 && slices.Equal(g.writeHold.futureVoters, target) && g.now().Sub(g.writeHold.startedAt) < writeHoldDuration
 }
 
-// canShrinkTo reports whether the voters that are not in target may go: a majority of
-// target is heard, and has every chunk that was promised. It is asked at every beat.
+// canShrinkTo reports whether the voters that are not in target may leave. A majority of target
+// must be online and have every chunk that was acknowledged. It is called at every heartbeat.
 //
-// A chunk is promised by an entry whose holders were a majority of the voters of its
-// time. Those that stay may be one of them alone, and the others miss it still.
+// A chunk is acknowledged by an entry whose holders were a majority of the voters at that time. The
+// remaining voters may include only one of those holders, while the others still lack the chunk.
 func (g *raftGroup) canShrinkTo(target []ident.ReplicaID) bool {
 	if !confstate.IsMajorityOf(target, g.onlineReplicas(target)) {
 		return false
@@ -66,9 +66,10 @@ func (g *raftGroup) onlineReplicas(ids []ident.ReplicaID) []ident.ReplicaID {
 	return slices.DeleteFunc(slices.Clone(ids), func(id ident.ReplicaID) bool { return !g.loop.heartbeats.isOnline(g.boxOf(id)) })
 }
 
-// majorityHasAllChunks reports whether of every entry a majority of target has the chunks: by
-// their own word, or because the entry names them as holders. Entries behind
-// brake.tail need not be looked at if they are not in the log yet: the brake did.
+// majorityHasAllChunks reports whether, for every entry, a majority of target has the chunks. A
+// replica has them if it has reported so, or if the entry lists it as a holder. Entries after the
+// start of the write hold need no check if they are not in the log yet, because the hold has
+// checked them.
 func (g *raftGroup) majorityHasAllChunks(target []ident.ReplicaID) bool {
 	last, err := g.rep.Log.LastIndex()
 	if err != nil || last < g.writeHold.startIndex {
@@ -84,13 +85,13 @@ func (g *raftGroup) majorityHasAllChunks(target []ident.ReplicaID) bool {
 		sorted = append(sorted, completeTo[id])
 	}
 	slices.Sort(sorted)
-	from := sorted[(len(sorted)-1)/2] // a majority has everything up to here
+	from := sorted[(len(sorted)-1)/2] // a majority has every chunk up to this index
 	if last > from+maxVoterRemovalScanEntries {
 		return false
 	}
 	for next := from + 1; next <= last; {
 		entries, err := g.rep.Log.Entries(next, last+1, entry.MaxSize)
-		if err != nil { // cut away: somebody misses what is long in the state
+		if err != nil { // compacted: a replica lacks chunks of entries that were applied long ago
 			return false
 		}
 		for _, e := range entries {
@@ -103,11 +104,11 @@ func (g *raftGroup) majorityHasAllChunks(target []ident.ReplicaID) bool {
 	return true
 }
 
-// majorityHasEntryChunks reports whether a majority has the chunks of an entry: to is up to which
-// entry each of them has all.
+// majorityHasEntryChunks reports whether a majority has the chunks of an entry. The map completeTo
+// gives, for each replica, the index up to which it has all chunks.
 func majorityHasEntryChunks(index uint64, data []byte, completeTo map[ident.ReplicaID]uint64) bool {
 	e, err := entry.Decode(data)
-	if err != nil || len(e.ChunkHolders) == 0 { // no write, or one without chunks
+	if err != nil || len(e.ChunkHolders) == 0 { // not a write, or a write without chunks
 		return true
 	}
 	n := 0

@@ -18,8 +18,8 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// setRefusedAccounts has the keeper of a box host these accounts no longer, and any other: their spaces move away
-// from a box that lives.
+// setRefusedAccounts makes a box refuse to host the given accounts and accept all others. The
+// spaces of the refused accounts then move away from the box while it is running.
 func setRefusedAccounts(t *testing.T, ctx context.Context, b *raftnodetest.Box, accounts ...ident.AccountID) {
 	t.Helper()
 	out, err := b.Node.ProposeCommand(ctx, circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{
@@ -30,15 +30,17 @@ func setRefusedAccounts(t *testing.T, ctx context.Context, b *raftnodetest.Box, 
 	}
 }
 
-// markLeaving has the placements name a box no more, at once: it is the group's own care that nothing is lost by that.
+// markLeaving marks a box as leaving, which removes it from all placements immediately. Each Raft
+// group must then ensure by itself that no data is lost.
 func markLeaving(t *testing.T, ctx context.Context, b *raftnodetest.Box) {
 	t.Helper()
 	mustSucceed(t, b.UpdateSettings(ctx, func(s *circlestate.BoxSettings) { s.Retiring = true }))
 }
 
+// setCopyCount changes the number of copies that a space asks for.
 func setCopyCount(t *testing.T, ctx context.Context, b *raftnodetest.Box, space ident.ShardID, copies int) {
 	t.Helper()
-	for tries := 1; ; tries++ { // its members may change in the same moment
+	for tries := 1; ; tries++ { // retries, as the space's members may change concurrently
 		var want circlestate.Space
 		if err := b.Node.ViewCircleState(func(v circlestate.View) error {
 			want, _ = v.Space(space)
@@ -58,8 +60,8 @@ func setCopyCount(t *testing.T, ctx context.Context, b *raftnodetest.Box, space 
 	}
 }
 
-// A voter that lives is to leave, and is one of the two that have a file: it stays
-// until another one has it.
+// TestVoterSwap_WaitsUntilChunksAreReplicated removes a running voter that is one of the two
+// holders of a file. The voter must keep its vote until another replica has the file.
 func TestVoterSwap_WaitsUntilChunksAreReplicated(t *testing.T) {
 	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a, b := c.Box("a"), c.Box("b")
@@ -91,9 +93,10 @@ func TestVoterSwap_WaitsUntilChunksAreReplicated(t *testing.T) {
 	})
 }
 
-// A voter leaves although people write all the time, and what they were told is
-// kept in two houses is so at the very moment when its vote ends: from then on the
-// other two get nothing more, and the writer's house burns.
+// TestVoterSwap_LosesNothingUnderLoad removes a voter while users write continuously. Every write
+// that was acknowledged as durable in two houses must be so at the moment when the voter loses its
+// vote. From that moment the other two boxes store nothing more, and the writer's box is then taken
+// down.
 func TestVoterSwap_LosesNothingUnderLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c *raftnodetest.Circle
@@ -122,7 +125,8 @@ func TestVoterSwap_LosesNothingUnderLoad(t *testing.T) {
 		if _, err := c.AddBox(ctx, "d", "d house"); err != nil {
 			t.Fatal(err)
 		}
-		// The nearest voter gets a large file first: that is c; b and d are far from everybody.
+		// A large file goes to the nearest voter first. Make that c, and put b and d far from all
+		// other boxes.
 		c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 150 * time.Millisecond})
 		c.Mesh.SetLink(a.Key.BoxID(), c.Box("c").Key.BoxID(), transport.LinkConfig{Latency: 5 * time.Millisecond})
 		c.Mesh.SetLink(c.Box("c").Key.BoxID(), a.Key.BoxID(), transport.LinkConfig{Latency: 5 * time.Millisecond})
@@ -133,7 +137,7 @@ func TestVoterSwap_LosesNothingUnderLoad(t *testing.T) {
 		for i := range 2 {
 			writers.Go(func() {
 				for k := 0; !left.Load() && time.Since(began) < 3*time.Minute; k++ {
-					time.Sleep(time.Second) // the lines between the houses can carry it
+					time.Sleep(time.Second) // a rate that the uplinks can sustain
 					name := fmt.Sprintf("%d-%d", i, k)
 					data := bytes.Repeat([]byte(name+" "), (5<<20)/len(name))
 					if _, houses, err := a.Put(ctx, sp, name, data); err != nil {
@@ -165,8 +169,9 @@ func TestVoterSwap_LosesNothingUnderLoad(t *testing.T) {
 	})
 }
 
-// The box that is to vote is cut off for a while, just when another one was about to
-// leave for it. Nobody had to wait for that, so once it is back it votes within seconds.
+// TestVoterSwap_ResumesPromptlyAfterInterruption partitions the incoming voter just when another
+// voter is about to be removed in its favor. No write had to be delayed for that attempt, so the
+// incoming voter must get its vote within seconds of reconnecting.
 func TestVoterSwap_ResumesPromptlyAfterInterruption(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c *raftnodetest.Circle
@@ -197,19 +202,19 @@ func TestVoterSwap_ResumesPromptlyAfterInterruption(t *testing.T) {
 		}
 		var writer sync.WaitGroup
 		writing, stop := context.WithCancel(ctx)
-		writer.Go(func() { // or the box that is cut off would lack nothing
+		writer.Go(func() { // without writes, the partitioned box would not fall behind
 			for i := 0; writing.Err() == nil; i++ {
 				if _, _, err := c.Box("a").Put(ctx, sp, fmt.Sprint("note ", i), patternBytes(100)); err != nil {
 					t.Errorf("put note %d: %v", i, err)
 					return
 				}
-				time.Sleep(100 * time.Millisecond) // simulated
+				time.Sleep(100 * time.Millisecond) // simulated time
 			}
 		})
 		space.Store(sp)
 		markLeaving(t, ctx, c.Box("c"))
 		<-cut
-		time.Sleep(8 * time.Second) // simulated; the brake has let go
+		time.Sleep(8 * time.Second) // simulated time; the leader has stopped holding back writes
 		c.Mesh.Heal()
 		began := time.Now()
 		waitUntilOK(t, ctx, "d votes instead of c", func() (bool, error) { return c.HasVoters(ctx, sp, "a", "b", "d") })

@@ -7,10 +7,13 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// A replica whose log ends before its count (package tally) is behind: it stands in no election, and votes only
-// for a log that reaches the count. What was committed with its word is then in the log of every leader, as ever.
+// A replica is behind if its log ends before its commit watermark (see package watermark). Such a
+// replica does not campaign, and it votes only for a log that reaches the watermark. This preserves
+// Raft's guarantee that every leader's log has the entries that were committed with this replica's
+// acknowledgement.
 
-// unreachedWatermark returns the count that the log here has yet to reach; false when there is none.
+// unreachedWatermark returns the commit watermark that the local log has yet to reach. It returns
+// false if there is none.
 func (r *replica) unreachedWatermark() (entry.Position, bool) {
 	f, ok := r.watermarks.RollbackOf(r.Shard, r.ID)
 	return f.LastKnownCommit, ok && !f.WaitAbandoned && !r.LastLogPosition().IsAtLeast(f.LastKnownCommit)
@@ -21,7 +24,8 @@ func (r *replica) isBehindWatermark() bool {
 	return behind
 }
 
-// admitElectionMessage reports whether raft may hear a message now. One of an election waits for the sender's counts.
+// admitElectionMessage reports whether a message may be passed to Raft now. An election message is
+// deferred until its sender has reported its watermarks.
 func (g *raftGroup) admitElectionMessage(from ident.BoxID, m *pb.Message) bool {
 	switch m.GetType() {
 	case pb.MsgPreVote, pb.MsgVote, pb.MsgPreVoteResp, pb.MsgVoteResp, pb.MsgTimeoutNow:
@@ -38,12 +42,14 @@ func (g *raftGroup) admitElectionMessage(from ident.BoxID, m *pb.Message) bool {
 	return !behind || isRequest && entry.Position{Term: m.GetLogTerm(), Index: m.GetIndex()}.IsAtLeast(watermarkPos) || !isRequest && m.GetReject()
 }
 
-// awaitsRollbackCheck reports whether the group, which needed no vote, has yet to hear from a box whether its card is old.
+// awaitsRollbackCheck reports whether this replica is the only voter, and so needed no votes, and
+// has yet to hear from the given box whether the local disk has lost data.
 func (g *raftGroup) awaitsRollbackCheck(to ident.BoxID) bool {
 	return g.membership.IsSoleVoter(g.id) && g.watermarks.IsAwaitingReportFrom(to)
 }
 
-// onWatermarksReported is told that a box has said what it remembers of this one, or will not; on the loop.
+// onWatermarksReported is called when a box has reported the watermarks that it remembers for this
+// box, or is known not to report any. It runs on the Raft loop.
 func (l *raftLoop) onWatermarksReported(from ident.BoxID) {
 	for _, g := range l.groups {
 		g.checkSoleVoterRollback(from)
@@ -54,16 +60,18 @@ func (l *raftLoop) onWatermarksReported(from ident.BoxID) {
 	}
 }
 
-// checkSoleVoterRollback has the only voter give way to a box that remembers more of it. It has gone on
-// at once, and may be the only one by its old card alone.
+// checkSoleVoterRollback makes a sole voter give way to a box that remembers a later entry of it. A
+// sole voter resumes immediately at startup, but it may only appear to be the sole voter because
+// its disk was rolled back.
 func (g *raftGroup) checkSoleVoterRollback(from ident.BoxID) {
 	if f, ok := g.watermarks.RollbackOf(g.shard, g.id); ok && f.ReportedBy == from && g.membership.IsSoleVoter(g.id) {
 		g.hooks.onDiverged(g, from, f.LastKnownCommit.Term, f.LastKnownCommit.Index)
 	}
 }
 
-// handleOtherReplicaID is told of a message for another replica. Where that was this box's before its card was put back,
-// a space hears of it from the circle; the circle's own shard has lost the log of that number.
+// handleOtherReplicaID handles a message that is addressed to another replica ID. That ID may have
+// been this box's own before its disk was rolled back. A space learns of that from the circle
+// state. For the circle shard itself, it means that the log of that replica is lost.
 func (g *raftGroup) handleOtherReplicaID(id ident.ReplicaID) {
 	if g.shard != ident.CircleShard || id < g.id || g.rep.timeWithoutLeader() < 2*partitionTimeout && !g.membership.IsSoleVoter(g.id) {
 		return

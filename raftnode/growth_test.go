@@ -17,7 +17,7 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// callbackLogHandler calls a function with everything that is logged.
+// callbackLogHandler is an [slog.Handler] that passes each formatted log record to a function.
 type callbackLogHandler struct {
 	slog.Handler
 	onLogLine func(line string)
@@ -36,8 +36,9 @@ func (l callbackLogHandler) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-// The second house is cut off at the very moment when it begins to vote: what was
-// on its way then is in one house, and no answer may say two.
+// TestPromotion_DoesNotOverstateDurability partitions the second house at the moment when it is
+// promoted to voter. The writes in flight at that moment are stored in one house, so no response
+// may report two.
 func TestPromotion_DoesNotOverstateDurability(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c *raftnodetest.Circle
@@ -77,7 +78,7 @@ func TestPromotion_DoesNotOverstateDurability(t *testing.T) {
 						return
 					}
 					writes.Add(1)
-					if k%3 == 2 { // all at once, when the boxes beat: then members change
+					if k%3 == 2 { // all writers resume on the heartbeat, when membership changes
 						time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(time.Second)))
 					}
 				}
@@ -91,8 +92,8 @@ func TestPromotion_DoesNotOverstateDurability(t *testing.T) {
 	})
 }
 
-// A house becomes a voter although people write hundreds of times a second: there
-// is never a moment in which it has every entry.
+// TestPromotion_SucceedsUnderLoad checks that a learner becomes a voter while users write hundreds
+// of times a second, so that the learner never has every entry.
 func TestPromotion_SucceedsUnderLoad(t *testing.T) {
 	withCircleConfig(t, raftnodetest.Config{Seed: 2}, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
@@ -129,8 +130,9 @@ func TestPromotion_SucceedsUnderLoad(t *testing.T) {
 	})
 }
 
-// Three houses decide together from their first minute: when the first one burns, the others go on
-// without anybody's hand. Two wait, since each would then need the other.
+// TestPromotion_ImmediateWithThreeHouses checks that three houses all vote within their first
+// minute, so that two continue without intervention when the first is destroyed. With two houses
+// the promotion is delayed, because each would then depend on the other.
 func TestPromotion_ImmediateWithThreeHouses(t *testing.T) {
 	noTimedPromotion := raftnodetest.Config{SecondVoterDelay: 1000 * time.Hour}
 	withCircleConfig(t, noTimedPromotion, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {

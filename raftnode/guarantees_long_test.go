@@ -13,7 +13,7 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// TestIdleCircle_SendsOnlyHeartbeats guards that idle shards cost no traffic.
+// TestIdleCircle_SendsOnlyHeartbeats checks that idle shards cause no network traffic.
 func TestIdleCircle_SendsOnlyHeartbeats(t *testing.T) {
 	const shards, minutes = 50, 5
 	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, _ ident.ShardID) {
@@ -29,7 +29,7 @@ func TestIdleCircle_SendsOnlyHeartbeats(t *testing.T) {
 		after := c.Mesh.Traffic(a, b)
 		frames, bytes := after.Frames-before.Frames, after.FrameBytes-before.FrameBytes
 		t.Logf("%d shards, %d minutes: %d frames, %d bytes from one box to another", shards, minutes, frames, bytes)
-		if frames > minutes*62+2 || bytes > frames*10 { // two beats in a minute go whole, each with a sign
+		if frames > minutes*62+2 || bytes > frames*10 { // two heartbeats a minute are sent in full, each with a keepalive
 			t.Errorf("%d frames of %d bytes in %d minutes, want one brief beat a second", frames, bytes, minutes)
 		}
 		if streams := after.Streams - before.Streams; streams > 0 {

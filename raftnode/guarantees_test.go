@@ -21,7 +21,7 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// withThreeHouses runs a test in a circle of three houses with one space.
+// withThreeHouses runs fn in a circle of three houses that all hold one space.
 func withThreeHouses(t *testing.T, cfg raftnodetest.Config, fn func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID)) {
 	withCircleConfig(t, cfg, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 3)
@@ -30,6 +30,7 @@ func withThreeHouses(t *testing.T, cfg raftnodetest.Config, fn func(t *testing.T
 	})
 }
 
+// waitUntilOK is like [waitUntil] for a condition that can fail. An error counts as false.
 func waitUntilOK(t *testing.T, ctx context.Context, what string, ok func() (bool, error)) {
 	t.Helper()
 	waitUntil(t, ctx, what, func() bool {
@@ -38,6 +39,8 @@ func waitUntilOK(t *testing.T, ctx context.Context, what string, ok func() (bool
 	})
 }
 
+// shardStatusAt returns a box's status of a shard, or the zero value if the box does not report
+// that shard.
 func shardStatusAt(t *testing.T, ctx context.Context, b *raftnodetest.Box, shard ident.ShardID) raftnode.ShardStatus {
 	t.Helper()
 	st, err := b.Node.Status(ctx)
@@ -66,8 +69,8 @@ func waitForLeader(t *testing.T, ctx context.Context, c *raftnodetest.Circle, sh
 	return found
 }
 
-// TestApply_UnknownEntryStopsOneShard guards that an entry is never skipped, and that
-// the other shards go on.
+// TestApply_UnknownEntryStopsOneShard checks that a replica never skips an entry of an unknown
+// kind, and that the other shards keep working.
 func TestApply_UnknownEntryStopsOneShard(t *testing.T) {
 	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		other, err := c.Box("a").CreateSpace(ctx, "other")
@@ -85,7 +88,7 @@ func TestApply_UnknownEntryStopsOneShard(t *testing.T) {
 			})
 			mustPut(t, ctx, b, other, "at "+b.Name, []byte("goes on"))
 		}
-		for _, b := range c.AllBoxes() { // and it is not skipped by a restart
+		for _, b := range c.AllBoxes() { // a restart does not skip the entry either
 			b.Crash()
 			if err := b.Start(); err != nil {
 				t.Fatal(err)
@@ -100,8 +103,8 @@ func TestApply_UnknownEntryStopsOneShard(t *testing.T) {
 	})
 }
 
-// TestStoppedReplica_ForwardsToPeers guards that a box whose own replica stopped
-// still reads and writes the space.
+// TestStoppedReplica_ForwardsToPeers checks that a box whose own replica has stopped can still read
+// and write the space.
 func TestStoppedReplica_ForwardsToPeers(t *testing.T) {
 	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		b := waitForLeader(t, ctx, c, space)
@@ -138,8 +141,8 @@ func TestWrite_RetryIsAppliedOnce(t *testing.T) {
 	})
 }
 
-// TestWrite_RetryReportsOnlyChunkHolders: who offers it again is not told of more
-// houses than have its bytes, however many vote by now.
+// TestWrite_RetryReportsOnlyChunkHolders checks that a retry of a committed write is not reported
+// as durable in more houses than hold its chunks, however many voters the shard has by then.
 func TestWrite_RetryReportsOnlyChunkHolders(t *testing.T) {
 	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a := c.Box("a")
@@ -173,8 +176,8 @@ func areAllShardsAsleep(t *testing.T, ctx context.Context, c *raftnodetest.Circl
 	return true
 }
 
-// TestIdleShard_DigestMismatchWakesPeers guards that a replica that is awake alone, as one that
-// missed the word to sleep, does not stay so.
+// TestIdleShard_DigestMismatchWakesPeers checks that a replica does not stay awake while the rest
+// of its shard sleeps, as could happen if it missed the sleep message.
 func TestIdleShard_DigestMismatchWakesPeers(t *testing.T) {
 	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		waitUntil(t, ctx, "all sleep", func() bool { return areAllShardsAsleep(t, ctx, c, 2) })
@@ -190,13 +193,14 @@ func TestIdleShard_DigestMismatchWakesPeers(t *testing.T) {
 	})
 }
 
-// TestPromotion_RequiresAllChunks guards that a box that lacks bytes gets no vote.
+// TestPromotion_RequiresAllChunks checks that a learner that is missing chunks does not become a
+// voter.
 func TestPromotion_RequiresAllChunks(t *testing.T) {
 	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
 		space := createSpace(t, ctx, c, 2)
 		mustPut(t, ctx, c.Box("a"), space, "large", patternBytes(5<<20))
-		c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 10 * time.Millisecond}) // nothing comes before the disk is full
+		c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 10 * time.Millisecond}) // ensures that no chunk arrives before the disk is full
 		third, err := c.AddBox(ctx, "c", "c house")
 		if err != nil {
 			t.Fatal(err)
@@ -218,7 +222,7 @@ func TestPromotion_RequiresAllChunks(t *testing.T) {
 	})
 }
 
-// TestVote_SurvivesPowerCut guards that who voted in a term knows it after a power cut.
+// TestVote_SurvivesPowerCut checks that a replica remembers its term and vote after a power cut.
 func TestVote_SurvivesPowerCut(t *testing.T) {
 	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		vote := func(b *raftnodetest.Box) (term, vote uint64) {
@@ -248,7 +252,7 @@ func TestVote_SurvivesPowerCut(t *testing.T) {
 	})
 }
 
-// TestVoterSwap_IsOneJointChange guards that a replacement never lowers the number of voters.
+// TestVoterSwap_IsOneJointChange checks that replacing a voter never lowers the number of voters.
 func TestVoterSwap_IsOneJointChange(t *testing.T) {
 	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		mustPut(t, ctx, c.Box("b"), space, "x", patternBytes(100_000))
@@ -282,8 +286,8 @@ func TestVoterSwap_IsOneJointChange(t *testing.T) {
 	})
 }
 
-// TestSnapshot_ResumesInterruptedTransfer guards that a large state that was cut off on its way is
-// not sent again from its beginning.
+// TestSnapshot_ResumesInterruptedTransfer checks that an interrupted transfer of a large state does
+// not restart from the beginning.
 func TestSnapshot_ResumesInterruptedTransfer(t *testing.T) {
 	withThreeHouses(t, raftnodetest.Config{RetainedLogEntries: 4, CompactionThreshold: 8}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		late := c.Box("c")
@@ -295,12 +299,12 @@ func TestSnapshot_ResumesInterruptedTransfer(t *testing.T) {
 		for _, b := range []*raftnodetest.Box{c.Box("a"), c.Box("b")} {
 			c.Mesh.SetUploadRate(b.Key.BoxID(), 120_000)
 		}
-		time.Sleep(10 * time.Second) // the log is cut
+		time.Sleep(10 * time.Second) // lets the log be compacted
 		if err := late.Start(); err != nil {
 			t.Fatal(err)
 		}
 		have := int64(0)
-		for i := range 2 { // what was on its way at a cut still fills the thin line for seconds
+		for i := range 2 { // data in flight at a cut occupies the slow link for seconds
 			time.Sleep(12 * time.Second)
 			c.Mesh.CutLink(from.Key.BoxID(), late.Key.BoxID())
 			time.Sleep(300 * time.Millisecond)
@@ -316,7 +320,8 @@ func TestSnapshot_ResumesInterruptedTransfer(t *testing.T) {
 	})
 }
 
-// snapshotBytesReceived returns how much of a snapshot has come.
+// snapshotBytesReceived returns the number of bytes of a space's snapshot that a box has received
+// so far.
 func snapshotBytesReceived(t *testing.T, b *raftnodetest.Box, space ident.ShardID) (size int64) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(b.Dir(), "shards", space.String()+"-*.db.received-*"))
@@ -333,8 +338,8 @@ func snapshotBytesReceived(t *testing.T, b *raftnodetest.Box, space ident.ShardI
 	return size
 }
 
-// TestSnapshot_RecoversFromLostResponse guards that a leader does not wait for an answer
-// that was lost on its way.
+// TestSnapshot_RecoversFromLostResponse checks that a leader does not wait forever when the
+// response to a snapshot is lost.
 func TestSnapshot_RecoversFromLostResponse(t *testing.T) {
 	withThreeHouses(t, raftnodetest.Config{RetainedLogEntries: 4, CompactionThreshold: 8}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		late := c.Box("c")
@@ -342,7 +347,7 @@ func TestSnapshot_RecoversFromLostResponse(t *testing.T) {
 		for i := range 60 {
 			mustPut(t, ctx, c.Box("a"), space, fmt.Sprintf("f%d", i), []byte("x"))
 		}
-		time.Sleep(10 * time.Second) // the log is cut
+		time.Sleep(10 * time.Second) // lets the log be compacted
 		var cut atomic.Bool
 		c.Mesh.SetFrameFilter(func(from, _ ident.BoxID, _ []byte) bool { return !cut.Load() || from != late.Key.BoxID() })
 		if err := late.Start(); err != nil {
@@ -362,7 +367,8 @@ func TestSnapshot_RecoversFromLostResponse(t *testing.T) {
 	})
 }
 
-// TestSnapshot_RecoversFromLostMessage guards the same for the message that tells of it.
+// TestSnapshot_RecoversFromLostMessage checks that a leader does not wait forever when the message
+// that announces a snapshot is lost.
 func TestSnapshot_RecoversFromLostMessage(t *testing.T) {
 	withThreeHouses(t, raftnodetest.Config{RetainedLogEntries: 4, CompactionThreshold: 8}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		late := c.Box("c")
@@ -370,7 +376,7 @@ func TestSnapshot_RecoversFromLostMessage(t *testing.T) {
 		for i := range 60 {
 			mustPut(t, ctx, c.Box("a"), space, fmt.Sprintf("f%d", i), []byte("x"))
 		}
-		time.Sleep(10 * time.Second) // the log is cut
+		time.Sleep(10 * time.Second) // lets the log be compacted
 		var lost atomic.Int64
 		c.Mesh.SetFrameFilter(func(_, to ident.BoxID, _ []byte) bool {
 			drop := to == late.Key.BoxID() && len(snapshotSendLogLines(c, space)) == 1 && lost.Load() == 0
@@ -395,7 +401,8 @@ func snapshotSendLogLines(c *raftnodetest.Circle, space ident.ShardID) []raftnod
 	})
 }
 
-// TestRead_RepairsCorruptChunkFromPeer is a read of a damaged chunk.
+// TestRead_RepairsCorruptChunkFromPeer checks that reading a corrupt chunk fetches an intact copy
+// from another house.
 func TestRead_RepairsCorruptChunkFromPeer(t *testing.T) {
 	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		mustPut(t, ctx, c.Box("a"), space, "photo", patternBytes(2<<20))
@@ -407,7 +414,7 @@ func TestRead_RepairsCorruptChunkFromPeer(t *testing.T) {
 			t.Errorf("status: mended %d, stopped %q; want mended chunks", sh.Repairs, sh.FailureReason)
 		}
 		c.Mesh.Partition([]ident.BoxID{b.Key.BoxID()})
-		mustGet(t, ctx, b, space, "photo", patternBytes(2<<20)) // it is whole here again
+		mustGet(t, ctx, b, space, "photo", patternBytes(2<<20)) // the local copy is intact again
 	})
 }
 
@@ -424,8 +431,8 @@ func corruptAllChunks(t *testing.T, b *raftnodetest.Box) {
 	}
 }
 
-// TestFullDisk_RejectsWritesAndRecovers guards that a box without room says so, loses
-// nothing, and goes on when there is room.
+// TestFullDisk_RejectsWritesAndRecovers checks that a box with a full disk returns an error, loses
+// nothing, and accepts writes again when there is free space.
 func TestFullDisk_RejectsWritesAndRecovers(t *testing.T) {
 	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a := c.Box("a")
@@ -450,9 +457,9 @@ func TestFullDisk_RejectsWritesAndRecovers(t *testing.T) {
 	})
 }
 
-// TestFullDisk_DoesNotAffectOtherHouses guards that one full house costs nobody else
-// anything, follower or leader; that it says so at once instead of keeping people
-// waiting; and that it goes on by itself, without a restart.
+// TestFullDisk_DoesNotAffectOtherHouses checks that one full house, whether follower or leader,
+// does not affect the other houses. The full box must reject writes immediately instead of
+// blocking, and must recover without a restart.
 func TestFullDisk_DoesNotAffectOtherHouses(t *testing.T) {
 	for name, leads := range map[string]bool{"follower": false, "leader": true} {
 		t.Run(name, func(t *testing.T) {
@@ -477,7 +484,7 @@ func checkOneFullHouse(t *testing.T, ctx context.Context, c *raftnodetest.Circle
 			t.Fatal("the log never needed room: this test has lost its point")
 		}
 		copies := 1
-		for try := 0; copies < 2 && try < 3; try++ { // while a full leader hands over, a write may be kept here first
+		for try := 0; copies < 2 && try < 3; try++ { // while a full leader hands over, a write may be durable only locally
 			copies = mustPut(t, ctx, other, space, fmt.Sprintf("f%d", files), append(patternBytes(14_000), byte(files)))
 		}
 		if copies < 2 && !full.Log.IsDiskFull() {

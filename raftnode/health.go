@@ -11,35 +11,36 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// healthTracker is what has gone wrong at this box since its start, and what was made good.
+// healthTracker records what has gone wrong on this box since startup, and what has been repaired.
 type healthTracker struct {
 	log *slog.Logger
 
-	mu          sync.Mutex // guards what follows
+	mu          sync.Mutex // guards the fields below
 	shardErrors map[ident.ShardID]error
 	repairs     map[ident.ShardID]repairCounts
-	branchEnds  map[ident.ShardID]entry.Position // the furthest end of any, also of those that are home
+	branchEnds  map[ident.ShardID]entry.Position // furthest end of any branch, including those already merged back
 	quarantined []QuarantinedJournal
 }
 
-// ErrJournalCorrupt says that a journal was damaged: what only this box had of the
-// space may be lost. The file stays, under another name, until somebody gives it up.
+// ErrJournalCorrupt means that a journal was corrupt, so data of the space that only this box had
+// may be lost. The file is kept under another name until someone discards it.
 var ErrJournalCorrupt = errors.New("the journal was damaged")
 
-// QuarantinedJournal is a journal that was damaged, or a branch on its way home, and is kept aside until DiscardQuarantinedJournals.
+// QuarantinedJournal describes a corrupt journal, or a corrupt branch that was not merged back yet.
+// The file is kept until [Node.DiscardQuarantinedJournals] is called.
 type QuarantinedJournal struct {
 	Space           ident.ShardID
-	File            string   // its name
-	RecoveredWrites int      // writes that could be read; they are offered like all others
-	LostNames       []string // see journal.SalvageResult
+	File            string   // the file's base name
+	RecoveredWrites int      // number of readable writes; they are proposed like any others
+	LostNames       []string // see [journal.SalvageResult]
 
 	inShardsDir bool
 }
 
-// repairCounts counts the damage to one replica that was made good.
+// repairCounts counts the repairs made to one replica.
 type repairCounts struct{ chunks, states, logs, salvaged, divergences int }
 
-// setError remembers what went wrong with a shard's housekeeping, nil when it is over.
+// setError records an error in a shard's housekeeping. A nil error clears it.
 func (h *healthTracker) setError(shard ident.ShardID, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -51,7 +52,7 @@ func (h *healthTracker) setError(shard ident.ShardID, err error) {
 	h.shardErrors[shard] = err
 }
 
-// clearErrorIfIs forgets a trouble of one kind.
+// clearErrorIfIs clears a shard's recorded error if it matches kind.
 func (h *healthTracker) clearErrorIfIs(shard ident.ShardID, kind error) {
 	h.mu.Lock()
 	known := h.shardErrors[shard]
@@ -61,7 +62,7 @@ func (h *healthTracker) clearErrorIfIs(shard ident.ShardID, kind error) {
 	}
 }
 
-// recordRepairs notes damage that was made good from another house.
+// recordRepairs adds to the counts of damage that was repaired from another house.
 func (h *healthTracker) recordRepairs(shard ident.ShardID, more repairCounts) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -69,21 +70,21 @@ func (h *healthTracker) recordRepairs(shard ident.ShardID, more repairCounts) {
 	h.repairs[shard] = repairCounts{m.chunks + more.chunks, m.states + more.states, m.logs + more.logs, m.salvaged + more.salvaged, m.divergences + more.divergences}
 }
 
-// QuarantinedJournals is Node.QuarantinedJournals.
+// QuarantinedJournals implements [Node.QuarantinedJournals].
 func (h *healthTracker) QuarantinedJournals() []QuarantinedJournal {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.Clone(h.quarantined)
 }
 
-// addQuarantined notes a damaged file, in the place of what was known of it.
+// addQuarantined records a quarantined file, replacing any earlier record of the same file.
 func (h *healthTracker) addQuarantined(d QuarantinedJournal) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.quarantined = append(slices.DeleteFunc(h.quarantined, d.isSameFile), d)
 }
 
-// removeQuarantined forgets it.
+// removeQuarantined removes the record of a quarantined file.
 func (h *healthTracker) removeQuarantined(d QuarantinedJournal) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -92,7 +93,8 @@ func (h *healthTracker) removeQuarantined(d QuarantinedJournal) {
 
 func (d QuarantinedJournal) isSameFile(o QuarantinedJournal) bool { return d.File == o.File }
 
-// recordBranchEnd notes where a branch ends.
+// recordBranchEnd records where a branch ends, if that is further than any earlier branch of the
+// shard.
 func (h *healthTracker) recordBranchEnd(shard ident.ShardID, end entry.Position) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -107,7 +109,7 @@ func (h *healthTracker) branchEnd(shard ident.ShardID) entry.Position {
 	return h.branchEnds[shard]
 }
 
-// report returns copies of all that is known.
+// report returns copies of the recorded errors, repair counts and quarantined files.
 func (h *healthTracker) report() (map[ident.ShardID]error, map[ident.ShardID]repairCounts, []QuarantinedJournal) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

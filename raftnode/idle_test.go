@@ -9,7 +9,8 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// Rule: at a box where nothing happens, each part looks once a minute.
+// TestIdleBox_PollsOncePerMinute checks that each background loop of an idle box polls once a
+// minute.
 func TestIdleBox_PollsOncePerMinute(t *testing.T) {
 	withCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitUntilAllVote(t, ctx, c.AllBoxes(), ident.CircleShard)

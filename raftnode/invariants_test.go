@@ -14,7 +14,8 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// checkFinalInvariants holds a run to its promises, after everything has healed.
+// checkFinalInvariants checks the guarantees of the package at the end of a run, after all faults
+// have been healed.
 func (w *testEnv) checkFinalInvariants() {
 	for _, what := range []struct {
 		name string
@@ -59,7 +60,7 @@ func (w *testEnv) checkFinalInvariants() {
 	}
 }
 
-// checkInvariants looks for what must hold at any moment.
+// checkInvariants checks the invariants that must hold at every moment of a run.
 func (w *testEnv) checkInvariants() {
 	for _, shard := range []ident.ShardID{ident.CircleShard, w.space} {
 		if _, err := w.c.StatesEqual(shard); err != nil {
@@ -70,12 +71,12 @@ func (w *testEnv) checkInvariants() {
 	w.checkChunksInTwoHouses()
 }
 
-// checkOneVotePerHouse guards that no house has two votes, by the word of any leader.
+// checkOneVotePerHouse checks that no leader's membership gives a house two votes.
 func (w *testEnv) checkOneVotePerHouse(shard ident.ShardID) {
 	for _, b := range w.c.RunningBoxes() {
 		st, err := b.Node.Status(w.ctx)
 		if err != nil {
-			continue // it is going down
+			continue // the box is shutting down
 		}
 		for _, sh := range st.Shards {
 			if sh.Shard != shard || !sh.IsLeader {
@@ -95,8 +96,9 @@ func (w *testEnv) checkOneVotePerHouse(shard ident.ShardID) {
 	}
 }
 
-// checkChunksInTwoHouses guards that the bytes of what is kept in two houses lie on the disks
-// of two, whether their boxes are up or not: any one house may burn in this moment.
+// checkChunksInTwoHouses checks that the chunk of each write that was acknowledged as durable in
+// two houses is on the disks of two houses, whether or not their boxes are running. Any one house
+// could be destroyed at this moment.
 func (w *testEnv) checkChunksInTwoHouses() {
 	w.mu.Lock()
 	acked := slices.Clone(w.ackedWrites)
@@ -118,6 +120,8 @@ func (w *testEnv) checkChunksInTwoHouses() {
 	}
 }
 
+// eventually polls ok for up to ten minutes and reports whether it succeeded. On timeout it fails
+// the run and logs the status of every shard.
 func (w *testEnv) eventually(name string, ok func() (bool, error)) bool {
 	var err error
 	for range 600 {
@@ -141,7 +145,8 @@ func (w *testEnv) eventually(name string, ok func() (bool, error)) bool {
 	return false
 }
 
-// checkOneLeaderPerTerm looks through what every box ever said of leaders, but for some shards.
+// checkOneLeaderPerTerm checks in the log output of all boxes that no term had two leaders. It
+// skips the shards in exceptShards.
 func checkOneLeaderPerTerm(t *testing.T, c *raftnodetest.Circle, exceptShards ...string) {
 	t.Helper()
 	leader := map[string]string{}
@@ -162,7 +167,7 @@ func checkOneLeaderPerTerm(t *testing.T, c *raftnodetest.Circle, exceptShards ..
 	}
 }
 
-// restoreTrash brings back what was removed.
+// restoreTrash restores every file from the trash.
 func (w *testEnv) restoreTrash() {
 	b := w.remainingBoxes()[0]
 	s := b.Node.Space(w.space)
@@ -187,7 +192,8 @@ func (w *testEnv) restoreTrash() {
 	}
 }
 
-// checkAllWritesAt looks for every kept write at a box, and reads its bytes there.
+// checkAllWritesAt checks that a box has every acknowledged write exactly once and with the right
+// content.
 func (w *testEnv) checkAllWritesAt(b *raftnodetest.Box) {
 	s := b.Node.Space(w.space)
 	found := map[catalog.WriteID]catalog.Version{}
@@ -230,7 +236,8 @@ func (w *testEnv) checkAllWritesAt(b *raftnodetest.Box) {
 	}
 }
 
-// isLossExcused reports whether a write's only house burned, or that house's disk is to blame.
+// isLossExcused reports whether a write may be lost. That is the case if it was durable in only one
+// house, and that house was destroyed or its disk lost data.
 func (w *testEnv) isLossExcused(k ackedWrite) bool {
 	return k.copies < 2 && (w.destroyed[k.box] || k.runID <= w.lastLossyRun[k.box])
 }

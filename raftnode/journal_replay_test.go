@@ -11,9 +11,10 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// A journal forgets lazily: after a power cut a write may stand in it that was settled
-// long ago. When its file has been removed and all its bytes are garbage since, it ends all
-// the same, and nothing comes back.
+// TestJournal_ReplayedWriteResolvesWithoutItsChunks covers a write that was resolved long ago and
+// reappears in the journal after a power cut, because the journal removes writes lazily. Its file
+// has since been deleted and its chunks have been collected. The write must still resolve, and the
+// file must not come back.
 func TestJournal_ReplayedWriteResolvesWithoutItsChunks(t *testing.T) {
 	withGCScenario(t, 78, func(w *gcScenario) {
 		c := w.circle.Box("c")

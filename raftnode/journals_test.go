@@ -17,7 +17,8 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// setUpCorruptJournal has a box accept three writes apart, of which its disk then damages the second in all copies.
+// setUpCorruptJournal has a partitioned box accept three writes. It then corrupts the second write
+// in every copy of the journal and restarts the box.
 func setUpCorruptJournal(t *testing.T, n *singleNodeFixture, space ident.ShardID) {
 	t.Helper()
 	n.createLearnerShard(space, keyFromName(t, "other").BoxID())
@@ -55,8 +56,9 @@ func (n *singleNodeFixture) listRootNames(space ident.ShardID) (names []string) 
 	return names
 }
 
-// The chunks of what a damaged journal had are known to nobody. They stay until somebody gives them up,
-// whatever else goes wrong and is over meanwhile.
+// TestJournal_CorruptionBlocksGC checks that garbage collection stays blocked until a user discards
+// a corrupt journal, because the chunks that the journal referenced are unknown. Another fault that
+// comes and goes must not lift the block.
 func TestJournal_CorruptionBlocksGC(t *testing.T) {
 	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
 		setUpCorruptJournal(t, n, 7)
@@ -76,7 +78,8 @@ func TestJournal_CorruptionBlocksGC(t *testing.T) {
 	})
 }
 
-// What can be read of a damaged journal goes its way like all other writes, and outlives the file.
+// TestJournal_SalvagesReadableWrites checks that the readable writes of a corrupt journal are
+// handled like any other write, and that they survive when the corrupt file is discarded.
 func TestJournal_SalvagesReadableWrites(t *testing.T) {
 	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
 		setUpCorruptJournal(t, n, 7)
@@ -122,12 +125,13 @@ func TestJournal_SurvivesLossOfItsDirectory(t *testing.T) {
 	})
 }
 
-// What only an old era has goes into the journal once, however soon the others decide it: else a box with much of it
-// would never come to an end.
+// TestJournal_OldEraWritesAreAddedOnce checks that each write that exists only in an old era enters
+// the journal once, however quickly it is then committed. Otherwise a box with many such writes
+// would never finish.
 func TestJournal_OldEraWritesAreAddedOnce(t *testing.T) {
-	const numWrites = 2*1024 + 1 // more than is brought in two rounds
+	const numWrites = 2*1024 + 1 // more than two batches
 	s, rep := newSpaceWithPendingWrites(t, 0)
-	s.cancelLifetime() // nobody sends it; it is decided below
+	s.cancelLifetime() // nothing is proposed; the test resolves the writes below
 	for i := range uint64(numWrites) {
 		mustApplyWrite(t, rep, i+2, catalog.Write{
 			ID: catalog.WriteID{Box: s.cfg.Box, Incarnation: 1, Seq: i + 1}, Time: 1,
@@ -145,7 +149,7 @@ func TestJournal_OldEraWritesAreAddedOnce(t *testing.T) {
 			p.Drop()
 			committed++
 		}
-		if committed > 2*numWrites { // it would go on for ever
+		if committed > 2*numWrites { // breaks an endless loop
 			s.close()
 		}
 	}

@@ -13,7 +13,8 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// replicaLifecycle begins replicas, and ends them (lifecycle_end.go). When, the parts above it say.
+// replicaLifecycle starts replicas and ends them (lifecycle_end.go). Higher-level components decide
+// when.
 type replicaLifecycle struct {
 	*nodeCore
 	loop     *raftLoop
@@ -21,24 +22,24 @@ type replicaLifecycle struct {
 	branches *branchMerger
 }
 
-// createAndWait creates a replica here; with a first membership when it is one of those
-// that begin the shard.
+// createAndWait creates a local replica and waits until it has started. The initial membership
+// first is non-nil if the replica is one of those that create the shard.
 func (lc *replicaLifecycle) createAndWait(ctx context.Context, shard ident.ShardID, id ident.ReplicaID, first *confstate.Membership) error {
 	return callOnAndAwait(ctx, lc.loopQueue, func(done func(error)) { done(lc.create(shard, id, first)) })
 }
 
-// create makes and starts a replica; on the loop.
+// create creates and starts a replica. It runs on the Raft loop.
 func (lc *replicaLifecycle) create(shard ident.ShardID, id ident.ReplicaID, first *confstate.Membership) error {
 	if lc.replicas.get(shard) != nil {
 		return fmt.Errorf("shard %s: this box holds a replica already", shard)
 	}
-	if lc.cfg.RaftLog.IsDiskFull() { // to begin is to wait for the log, and the loop must not
+	if lc.cfg.RaftLog.IsDiskFull() { // creating a replica waits for the log, and the loop must not block
 		return fmt.Errorf("shard %s: %w", shard, chunk.ErrDiskFull)
 	}
 	if id <= lc.replicaDir.HighestUsedID(shard) {
 		return lc.recreate(shard, id)
 	}
-	if err := lc.replicaDir.DiscardLog(shard); err != nil { // what a replica given up earlier may have left
+	if err := lc.replicaDir.DiscardLog(shard); err != nil { // leftovers of a replica that was removed earlier
 		return err
 	}
 	if err := atomicfile.Remove(lc.replicaDir.Replica(shard, id).Path + statedir.SuffixStateBackup); err != nil {
@@ -60,9 +61,9 @@ func (lc *replicaLifecycle) create(shard ident.ShardID, id ident.ReplicaID, firs
 	return lc.addAndStart(rep)
 }
 
-// recreate is create for a number that was used here: what the replica had is
-// gone, the state at least. With its log it has its votes, and goes on under its
-// number with a state that is restored or fetched; without, it never votes under it again.
+// recreate is like create for a replica ID that this box has used before. At least the replica's
+// state is gone. If its log remains, it still has its votes, and continues under the same ID with a
+// restored or fetched state. Without its log, it never votes under that ID again.
 func (lc *replicaLifecycle) recreate(shard ident.ShardID, id ident.ReplicaID) error {
 	rep, err := lc.open(shard, id)
 	if err != nil {
@@ -77,7 +78,7 @@ func (lc *replicaLifecycle) recreate(shard ident.ShardID, id ident.ReplicaID) er
 	return lc.addAndStart(rep)
 }
 
-// open opens a replica, with the files that the one before it has gathered.
+// open opens a replica, using the files that its predecessor collected for a pooled restore.
 func (lc *replicaLifecycle) open(shard ident.ShardID, id ident.ReplicaID) (*replica, error) {
 	var pooled []string
 	if before := lc.replicas.get(shard); before != nil {
@@ -93,7 +94,7 @@ func (lc *replicaLifecycle) open(shard ident.ShardID, id ident.ReplicaID) (*repl
 	return r, nil
 }
 
-// replicaFromFiles makes a replica of files that were opened.
+// replicaFromFiles builds a replica from files that have been opened.
 func (lc *replicaLifecycle) replicaFromFiles(files *replicadir.Replica, found replicadir.OpenResult) *replica {
 	r := lc.newReplica(files)
 	r.replicaCtx, r.end = context.WithCancel(lc.lifetime)
@@ -121,21 +122,21 @@ func (lc *replicaLifecycle) replicaFromFiles(files *replicadir.Replica, found re
 	return r
 }
 
-// newReplica returns one that can be read once it has reckoned.
+// newReplica returns a replica that can be read once loadCatalogInfo has been called.
 func (lc *replicaLifecycle) newReplica(files *replicadir.Replica) *replica {
 	r := &replica{Replica: files, nodeCore: lc.nodeCore, loop: lc.loop, applyQueue: newWorkQueue(), changeCh: make(chan struct{})}
 	r.missing = newMissingChunks(r)
 	return r
 }
 
-// addAndStart counts a replica among those of this box, and drives it.
+// addAndStart adds a replica to this box's set and starts it.
 func (lc *replicaLifecycle) addAndStart(rep *replica) error {
 	lc.replicas.put(rep)
 	lc.log.Info("replica begins", "shard", rep.Shard, "replica", rep.ID)
 	return lc.start(rep)
 }
 
-// start begins to drive a replica. On the loop, or before it runs.
+// start starts running a replica. It is called on the Raft loop, or before the loop runs.
 func (lc *replicaLifecycle) start(rep *replica) error {
 	if rep.currentPhase().needsRepair() {
 		lc.hooks.onNeedsRepair(rep)
@@ -149,7 +150,7 @@ func (lc *replicaLifecycle) start(rep *replica) error {
 	rep.setPhase(phaseRunning)
 	lc.eventLog.checkLossReport(rep)
 	if voters := g.membership.Voters(); len(voters) == 1 && voters[0] == g.id {
-		if err := g.rawNode.Campaign(); err != nil { // nobody else could win
+		if err := g.rawNode.Campaign(); err != nil { // no other replica could win
 			return fmt.Errorf("start raft of shard %s: %w", rep.Shard, err)
 		}
 	} else if len(voters) > 0 && voters[0] == g.id && rep.AppliedIndex() == 1 {
@@ -164,16 +165,17 @@ func (lc *replicaLifecycle) start(rep *replica) error {
 	return nil
 }
 
-// reopen has a replica opened again whose state or log was found to be damaged, or may be restored by now; on the loop.
+// reopen reopens a replica whose state or log was found to be corrupt, or which may be restorable
+// by now. It runs on the Raft loop.
 func (lc *replicaLifecycle) reopen(rep *replica) {
-	if rep.currentPhase() != phaseNoLog { // that one waits for a number, whatever else is wrong
+	if rep.currentPhase() != phaseNoLog { // a replica without a log waits for a replica ID, whatever else is wrong
 		lc.endReplica(rep, endOptions{})
 	}
 }
 
-// handleLostLog is told of a replica whose log is found, while raft runs, to end before what
-// it promised: the disk said that it had flushed, and had not. The rest is as if that had
-// been found at a start; on the loop.
+// handleLostLog handles a replica whose log turns out, while Raft is running, to end before an
+// entry that it acknowledged. The disk reported a flush that it had not done. Recovery then
+// proceeds as if the loss had been found at startup. It runs on the Raft loop.
 func (lc *replicaLifecycle) handleLostLog(g *raftGroup) {
 	rep := g.rep
 	rep.fail(ErrLogLost)
@@ -183,8 +185,8 @@ func (lc *replicaLifecycle) handleLostLog(g *raftGroup) {
 	lc.reopen(rep)
 }
 
-// removeFormerMember ends a replica that the shard no longer counts. What was written here
-// stands in the journal, which stays.
+// removeFormerMember ends a replica that is no longer a member of its shard. This box's own writes
+// are in the journal, which is kept.
 func (lc *replicaLifecycle) removeFormerMember(g *raftGroup) {
 	if err := lc.replicaDir.MarkIDUsed(g.shard, g.id); err != nil {
 		lc.health.setError(g.shard, err)
@@ -197,8 +199,8 @@ func (lc *replicaLifecycle) removeFormerMember(g *raftGroup) {
 	lc.endReplica(g.rep, endOptions{disposition: dispositionDelete})
 }
 
-// removeIfNeverInitialized gives up a replica that never got a state, because the circle now
-// counts this box under another number.
+// removeIfNeverInitialized removes a replica that never received a state, because the circle now
+// lists this box under another replica ID.
 func (lc *replicaLifecycle) removeIfNeverInitialized(shard ident.ShardID, id ident.ReplicaID) {
 	if g := lc.loop.groups[shard]; g != nil && g.id < id && g.rep.AppliedIndex() == 0 {
 		lc.removeFormerMember(g)

@@ -13,36 +13,37 @@ import (
 	"redhen/raftnode/storage/raftlog"
 )
 
-// A replica ends in one way, whatever the reason: its group goes; what that gave to the log and to the applier is done; the
-// applier does the last steps; and the files are opened again as a new replica, or the box holds the shard no more.
+// A replica always ends the same way, whatever the reason. Its group is removed. The work that the
+// group handed to the log and to the applier is completed. The applier runs the final steps. Then
+// either the files are reopened as a new replica, or the box no longer holds the shard.
 
-// fileDisposition is what becomes of the files of a replica that ends.
+// fileDisposition says what happens to the files of a replica that ends.
 type fileDisposition int
 
 const (
-	dispositionReopen fileDisposition = iota // they are those of the next replica
+	dispositionReopen fileDisposition = iota // the files become those of the next replica
 	dispositionBranch                        // the state becomes a branch
-	dispositionDelete                        // they go; there are no steps, and the next replica may begin at once
+	dispositionDelete                        // the files are deleted; no steps run, and the next replica may start at once
 )
 
-// endOptions says how a replica ends. The zero value opens it again as it is.
+// endOptions says how a replica ends. The zero value reopens the replica unchanged.
 type endOptions struct {
 	disposition fileDisposition
-	steps       func() error    // on its files; nil: none
-	newID       ident.ReplicaID // the number that the steps give them; zero: the same
-	onDone      func(error)     // is told how it went, on the loop; nil: nobody is
+	steps       func() error    // final steps on the replica's files; may be nil
+	newID       ident.ReplicaID // the replica ID that the steps give the files; zero keeps the ID
+	onDone      func(error)     // called with the result on the Raft loop; may be nil
 
-	// Where a step fails, the replica is opened again after a while, and whatever ended it does so again.
-	retryDelay  time.Duration // zero: slowRetryDelay
-	stopOnError bool          // the box stops instead, and its next start goes on
+	// If a step fails, the replica is reopened after a delay, and whatever ended it ends it again.
+	retryDelay  time.Duration // zero means slowRetryDelay
+	stopOnError bool          // stop the box instead; the next startup resumes the steps
 }
 
 var errReplicaNotActive = errors.New("the replica never began, or is ending already")
 
-// errNotRepaired marks the trouble of a step that is tried again: the disk may be full.
+// errNotRepaired wraps the error of a step that will be retried. The disk may be full, for example.
 var errNotRepaired = errors.New("not healed yet")
 
-// endReplica ends a replica; on the loop.
+// endReplica ends a replica as described by e. It runs on the Raft loop.
 func (lc *replicaLifecycle) endReplica(rep *replica, e endOptions) {
 	if e.onDone == nil {
 		e.onDone = func(error) {}
@@ -52,7 +53,7 @@ func (lc *replicaLifecycle) endReplica(rep *replica, e endOptions) {
 		e.onDone(errReplicaNotActive)
 		return
 	case phase.needsRepair():
-		lc.spawn(rep.runApplier) // it has no applier yet
+		lc.spawn(rep.runApplier) // a replica that awaits repair has no applier yet
 	}
 	delete(lc.loop.groups, rep.Shard)
 	rep.setPhase(phaseEnding)
@@ -66,7 +67,7 @@ func (lc *replicaLifecycle) endReplica(rep *replica, e endOptions) {
 	}})
 }
 
-// runFinalSteps is the applier's part.
+// runFinalSteps is the part of ending a replica that runs on the applier.
 func (lc *replicaLifecycle) runFinalSteps(rep *replica, e endOptions) {
 	var err error
 	if e.steps != nil {
@@ -79,13 +80,13 @@ func (lc *replicaLifecycle) runFinalSteps(rep *replica, e endOptions) {
 			lc.loop.stopWith(fmt.Errorf("move shard %s to replica %d: %w", rep.Shard, next, err))
 			e.onDone(err)
 		})
-	case err != nil: // the disk is full, perhaps
+	case err != nil: // the disk may be full
 		lc.health.setError(rep.Shard, fmt.Errorf("%w: %w", errNotRepaired, err))
 		lc.loopQueue.put(func() { e.onDone(err) })
 		if replicadir.FileExists(rep.Path) {
 			next = rep.ID
 		}
-		if sleepCtx(rep.replicaCtx, cmp.Or(e.retryDelay, slowRetryDelay)) { // readers go on meanwhile, unless a step has closed the state
+		if sleepCtx(rep.replicaCtx, cmp.Or(e.retryDelay, slowRetryDelay)) { // reads continue meanwhile, unless a step has closed the state
 			lc.openSuccessor(rep, next, func(error) {})
 		}
 	case e.disposition == dispositionBranch:
@@ -95,15 +96,15 @@ func (lc *replicaLifecycle) runFinalSteps(rep *replica, e endOptions) {
 	}
 }
 
-// openSuccessor opens the replica that follows, as often as that takes, and has the loop put it in the place of rep. It is
-// the applier's last work: to restore a state may take minutes.
+// openSuccessor opens the successor of rep, retrying as often as needed, and has the Raft loop swap
+// it in. This is the applier's last job, because restoring a state may take minutes.
 func (lc *replicaLifecycle) openSuccessor(rep *replica, id ident.ReplicaID, onDone func(error)) {
 	if err := rep.State.Close(); err != nil {
 		lc.log.Warn("close state", "shard", rep.Shard, "err", err)
 	}
 	for wait := time.Duration(0); sleepCtx(lc.lifetime, wait); {
 		if rep.Shard != ident.CircleShard && errors.Is(lc.circle.ViewCircleState(func(circlestate.View) error { return nil }), kv.ErrClosed) {
-			wait = minRetryDelay // a space is restored with the circle's records
+			wait = minRetryDelay // restoring a space needs the circle state
 			continue
 		}
 		fresh, err := lc.open(rep.Shard, id)
@@ -119,7 +120,7 @@ func (lc *replicaLifecycle) openSuccessor(rep *replica, id ident.ReplicaID, onDo
 	}
 }
 
-// replace is on the loop.
+// replace puts fresh in the place of rep and starts it. It runs on the Raft loop.
 func (lc *replicaLifecycle) replace(rep, fresh *replica) error {
 	lc.replicas.put(fresh)
 	rep.setPhase(phaseEnded)
@@ -131,11 +132,12 @@ func (lc *replicaLifecycle) replace(rep, fresh *replica) error {
 		lc.health.clearErrorIfIs(rep.Shard, resolved)
 	}
 	rep.notifyChanged()
-	lc.hooks.reconcile() // what it said of the shard meanwhile was not done
+	lc.hooks.reconcile() // placement changes for the shard were not applied in the meantime
 	return nil
 }
 
-// convertToBranch makes the state a branch; on the loop. Where that fails, the box stops.
+// convertToBranch turns the replica's state into a branch. If that fails, the box stops. It runs on
+// the Raft loop.
 func (lc *replicaLifecycle) convertToBranch(rep *replica) error {
 	if err := rep.ConvertToBranch(); err != nil {
 		lc.loop.stopWith(fmt.Errorf("make a branch of shard %s: %w", rep.Shard, err))
@@ -151,7 +153,7 @@ func (lc *replicaLifecycle) convertToBranch(rep *replica) error {
 	return nil
 }
 
-// remove is on the loop.
+// remove releases a replica and deletes its files. It runs on the Raft loop.
 func (lc *replicaLifecycle) remove(rep *replica) {
 	lc.log.Info("replica ends", "shard", rep.Shard, "replica", rep.ID)
 	lc.release(rep, func() {
@@ -161,7 +163,7 @@ func (lc *replicaLifecycle) remove(rep *replica) {
 	})
 }
 
-// release forgets a replica and its log, and leaves the rest to its applier.
+// release forgets a replica and its log, and leaves the cleanup to its applier.
 func (lc *replicaLifecycle) release(rep *replica, cleanup func()) {
 	lc.replicas.remove(rep.Shard)
 	lc.cfg.RaftLog.DeleteShard(rep.Shard)

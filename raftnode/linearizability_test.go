@@ -15,22 +15,23 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// registerHistory is what people did with a few files that are only read and put over what
-// was read: registers with compare-and-set.
+// registerHistory records the operations on a few files that are used as compare-and-set registers.
+// Such a file is only ever read, or overwritten based on the version that was read.
 type registerHistory struct {
-	mu           sync.Mutex // guards what follows
-	logicalTime  int64      // counts calls and returns: their order is that of real time
+	mu           sync.Mutex // guards the fields below
+	logicalTime  int64      // counts calls and returns in real-time order
 	lastClientID int
 	ops          []porcupine.Operation
 }
 
-// registerInput is a read when Put is zero.
+// registerInput describes one operation on a register. It is a read if NewVersion is zero.
 type registerInput struct {
 	FileName                string
 	BaseVersion, NewVersion catalog.WriteID
 }
 
-// registerOutput is what became of it; Unknown when the caller was never told.
+// registerOutput is the result of one operation on a register. OutcomeUnknown is set if the caller
+// never learned the result.
 type registerOutput struct {
 	ReadVersion    catalog.WriteID
 	Succeeded      bool
@@ -80,13 +81,13 @@ func (h *registerHistory) recordOp(call int64, in registerInput, out registerOut
 	h.logicalTime++
 	end := h.logicalTime
 	if out.OutcomeUnknown {
-		end = math.MaxInt64 // it may still come to pass
+		end = math.MaxInt64 // the operation may still take effect
 	}
 	h.lastClientID++
 	h.ops = append(h.ops, porcupine.Operation{ClientId: h.lastClientID, Input: in, Call: call, Output: out, Return: end})
 }
 
-// checkLinearizable reports whether all of it could have happened one after the other.
+// checkLinearizable fails the test if the recorded history is not linearizable.
 func (h *registerHistory) checkLinearizable(t *testing.T) {
 	t.Helper()
 	h.mu.Lock()
@@ -103,10 +104,10 @@ func (h *registerHistory) checkLinearizable(t *testing.T) {
 
 var errJournalNotEmpty = errors.New("not together")
 
-// readRegister reads a register at a box that holds the space and has nothing of
-// its own that is not settled.
+// readRegister reads register i after a barrier. The read is recorded only if the box has no
+// unresolved writes to the space in its journal.
 func (w *testEnv) readRegister(ctx context.Context, b *raftnodetest.Box, i int) {
-	_, _ = w.barrierRead(ctx, b, fmt.Sprintf("register%d", i)) // recorded when it was one
+	_, _ = w.barrierRead(ctx, b, fmt.Sprintf("register%d", i)) // barrierRead records a successful read
 }
 
 func (w *testEnv) barrierRead(ctx context.Context, b *raftnodetest.Box, name string) (catalog.Entry, error) {
@@ -155,7 +156,7 @@ func (w *testEnv) writeRegister(ctx context.Context, b *raftnodetest.Box, i, n i
 	}
 	out, copies, err := node.Space(w.space).Write(ctx, b.Account, op, 0)
 	if out.Version.IsZero() {
-		return // not even accepted
+		return // the write was not even accepted
 	}
 	known := err == nil && copies > 1 && b.Generation() == runID && runID%2 == 1
 	w.registerOps.recordOp(call, registerInput{name, op.BaseWrite, out.Version}, registerOutput{Succeeded: out.Status == catalog.Done, OutcomeUnknown: !known})

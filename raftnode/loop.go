@@ -8,15 +8,16 @@ import (
 	"redhen/provision/ident"
 )
 
-// raftLoop drives all raft groups of the box, in one goroutine. Its fields and methods belong to that
-// goroutine, but for receive and those that take a context: they go by mail.
+// raftLoop drives all Raft groups of the box in a single goroutine. Its fields and methods belong
+// to that goroutine. The exceptions are receive and the methods that take a context, which go
+// through the loop's work queue.
 type raftLoop struct {
 	*nodeCore
 
 	groups         map[ident.ShardID]*raftGroup
-	dirtyGroups    []*raftGroup           // those with something to do
-	failedCreates  map[ident.ShardID]bool // replicas that could not be made: the disk was full, perhaps
-	outgoingFrames map[ident.BoxID]*frame // to be sent at the end of this turn
+	dirtyGroups    []*raftGroup           // groups with pending work
+	failedCreates  map[ident.ShardID]bool // replicas that could not be created, perhaps because the disk was full
+	outgoingFrames map[ident.BoxID]*frame // sent at the end of this iteration
 	frameBytes     map[ident.BoxID]int
 	heartbeats     *heartbeatTracker
 	logWatchdog    logWatchdog
@@ -24,7 +25,7 @@ type raftLoop struct {
 	placements     placementCache
 	fatalErr       error
 	quit           bool
-	readIndexSeq   atomic.Uint64 // tells the tries of readIndex apart
+	readIndexSeq   atomic.Uint64 // makes each readIndex attempt unique
 }
 
 func newRaftLoop(b *nodeCore) *raftLoop {
@@ -82,7 +83,8 @@ func (l *raftLoop) tick() {
 	l.heartbeats.detectOverdueBoxes()
 }
 
-// processDirtyGroups looks at every group with news, then sends what they had to say.
+// processDirtyGroups processes every group that has pending work, and then sends the resulting
+// frames.
 func (l *raftLoop) processDirtyGroups() {
 	for len(l.dirtyGroups) > 0 {
 		dirty := l.dirtyGroups
@@ -98,7 +100,7 @@ func (l *raftLoop) processDirtyGroups() {
 	}
 }
 
-// enqueueMessage adds something of about size bytes to the next frame for a box.
+// enqueueMessage adds a message of about size bytes to the next frame for a box.
 func (l *raftLoop) enqueueMessage(to ident.BoxID, add func(*frame), size int) {
 	f := l.outgoingFrames[to]
 	if f == nil {
@@ -121,7 +123,7 @@ func (l *raftLoop) sendFrame(to ident.BoxID) {
 	}
 }
 
-// receive takes a frame from the network.
+// receive accepts a frame from the network and queues it for the loop.
 func (l *raftLoop) receive(from ident.BoxID, b []byte) {
 	if isShortHeartbeat(b) {
 		l.loopQueue.put(func() { l.heartbeats.handleShortHeartbeat(from, b) })
@@ -185,7 +187,7 @@ func (l *raftLoop) handleFrame(from ident.BoxID, f frame) {
 	}
 }
 
-// groupOf returns the group that drives rep, nil when it was given up.
+// groupOf returns the group that drives rep, or nil if rep has none any more.
 func (l *raftLoop) groupOf(rep *replica) *raftGroup {
 	if g := l.groups[rep.Shard]; g != nil && g.rep == rep {
 		return g
@@ -193,14 +195,15 @@ func (l *raftLoop) groupOf(rep *replica) *raftGroup {
 	return nil
 }
 
-// stopWith ends Run: the box cannot go on.
+// stopWith makes [Node.Run] return err, because the box cannot continue.
 func (l *raftLoop) stopWith(err error) {
 	if l.fatalErr == nil {
 		l.fatalErr = err
 	}
 }
 
-// checkLogHealth has others lead, who can go on, while the log here does not.
+// checkLogHealth hands leadership to other boxes while the local log is full or hangs, because they
+// can still make progress.
 func (l *raftLoop) checkLogHealth() {
 	if l.cfg.RaftLog.IsDiskFull() || l.logWatchdog.isHung(l.now()) {
 		l.transferAllLeadership()
@@ -221,7 +224,7 @@ func (l *raftLoop) flushAllNow() {
 	}
 }
 
-// transferAllLeadership moves leadership to others.
+// transferAllLeadership transfers the leadership of all shards to other boxes.
 func (l *raftLoop) transferAllLeadership() {
 	for _, g := range l.groups {
 		if to := g.bestSuccessor(); to != 0 {
@@ -231,7 +234,8 @@ func (l *raftLoop) transferAllLeadership() {
 	}
 }
 
-// hasLeadershipToTransfer reports whether somebody else could still take over a shard that this box leads.
+// hasLeadershipToTransfer reports whether this box leads a shard that another box could still take
+// over.
 func (l *raftLoop) hasLeadershipToTransfer() bool {
 	for _, g := range l.groups {
 		if g.isLeader() && g.bestSuccessor() != 0 {

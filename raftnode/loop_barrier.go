@@ -10,9 +10,8 @@ import (
 	"redhen/provision/ident"
 )
 
-// readIndex asks raft once for an index that every earlier commit is below or
-// at. Each try has a context of its own: a reused one may get a stale answer
-// (etcd-io/etcd#20418).
+// readIndex asks Raft once for an index that is at or above every earlier commit. Each attempt uses
+// its own request context, because a reused one may get a stale answer (etcd-io/etcd#20418).
 func (l *raftLoop) readIndex(ctx context.Context, rep *replica) (uint64, error) {
 	shard, leaderChanged := rep.Shard, rep.leaderChanges()
 	ctx, cancel := context.WithTimeout(ctx, readIndexTimeout)
@@ -29,7 +28,7 @@ func (l *raftLoop) readIndex(ctx context.Context, rep *replica) (uint64, error) 
 	select {
 	case index := <-got:
 		return index, nil
-	case <-leaderChanged: // raft has dropped the question
+	case <-leaderChanged: // Raft has dropped the request
 	case <-ctx.Done():
 	}
 	l.loopQueue.put(func() {
@@ -40,7 +39,7 @@ func (l *raftLoop) readIndex(ctx context.Context, rep *replica) (uint64, error) 
 	return 0, cmp.Or(ctx.Err(), errLeaderChanged)
 }
 
-// onReadIndex is raft's answer to a ReadIndex.
+// onReadIndex delivers Raft's answer to a ReadIndex request.
 func (g *raftGroup) onReadIndex(key string, index uint64) {
 	if got := g.pendingReads[key]; got != nil {
 		delete(g.pendingReads, key)
@@ -50,6 +49,8 @@ func (g *raftGroup) onReadIndex(key string, index uint64) {
 
 const readIndexTimeout = 2 * time.Second
 
+// barrier waits until local reads of the shard show everything that was committed at the time of
+// the call. It retries until ctx ends.
 func (l *raftLoop) barrier(ctx context.Context, shard ident.ShardID) error {
 	rep := l.replicas.get(shard)
 	if rep == nil {
@@ -70,7 +71,8 @@ func (l *raftLoop) barrier(ctx context.Context, shard ident.ShardID) error {
 	}
 }
 
-// waitForCommittedView waits until readers here see nothing but what is decided and what this box keeps.
+// waitForCommittedView waits until local readers see only committed entries and this box's own
+// pending writes.
 func (r *replica) waitForCommittedView(ctx context.Context) error {
 	for {
 		if tail, _ := r.stillVisibleTail(); len(tail) == 0 && !r.isPartitioned() {
@@ -86,7 +88,7 @@ func (r *replica) waitForCommittedView(ctx context.Context) error {
 	}
 }
 
-// waitForIndex waits until the state has applied an index.
+// waitForIndex waits until the state has applied the given index.
 func (r *replica) waitForIndex(ctx context.Context, index uint64) error {
 	for {
 		change := r.changes()

@@ -8,20 +8,20 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// departedBoxes holds the boxes that have left the circle. Shards count such a box a while longer, and
-// a link to it may stand, over which it asks to rejoin.
+// departedBoxes holds the boxes that have left the circle. Shards list such a box as a member for a
+// while longer, and a connection to it may remain open, over which it can ask to rejoin.
 type departedBoxes map[ident.BoxID]departedBox
 
-// departedBox describes one such box.
+// departedBox describes one box that has left the circle.
 type departedBox struct {
-	withholdCircleState bool // it gets no entries of the circle state: it is too old for them, or shut out
-	stolen              bool // nothing that it sends counts
+	withholdCircleState bool // gets no circle state entries, because it is too old to read them or is shut out
+	stolen              bool // everything that it sends is ignored
 }
 
 func departedBoxesOf(v circlestate.View) departedBoxes {
 	out := departedBoxes{}
 	for _, b := range v.Roster().Boxes() {
-		if b.Status != roster.StatusActive { // one that retires waits to hear that it has
+		if b.Status != roster.StatusActive { // a retiring box is waiting to learn that its retirement was committed
 			tooOld := b.Status != roster.StatusRetired && max(v.BoxSettings(b.ID).SupportedLevel, 1) < v.Level()
 			out[b.ID] = departedBox{withholdCircleState: b.Status.IsLockedOut() || tooOld, stolen: b.Status == roster.StatusStolen}
 		}
@@ -29,8 +29,9 @@ func departedBoxesOf(v circlestate.View) departedBoxes {
 	return out
 }
 
-// shouldWithhold reports whether a raft message must not go to a box. Files are none of its business any more,
-// and at an entry of a newer level it would stop, and serve its own people no longer.
+// shouldWithhold reports whether a Raft message must not be sent to a box. A box that has left must
+// not receive files any more. It would also stop at a circle state entry of a newer format level,
+// and then no longer serve its own users.
 func (o departedBoxes) shouldWithhold(box ident.BoxID, shard ident.ShardID, m *pb.Message) bool {
 	b, out := o[box]
 	if shard != ident.CircleShard {
@@ -39,8 +40,9 @@ func (o departedBoxes) shouldWithhold(box ident.BoxID, shard ident.ShardID, m *p
 	return b.withholdCircleState && (m.GetType() == pb.MsgApp || m.GetType() == pb.MsgSnap)
 }
 
-// setDeparted replaces the leader of every shard whose leader has just left the circle. Heartbeats
-// of that box are no longer watched, so a sleeping shard would never notice that it is gone.
+// setDeparted records the departed boxes, and replaces the leader of every shard whose leader has
+// just left the circle. Heartbeats of that box are no longer watched, so a sleeping shard would
+// never notice that it is gone.
 func (l *raftLoop) setDeparted(out departedBoxes) {
 	before := l.departed
 	l.departed = out

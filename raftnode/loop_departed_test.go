@@ -13,8 +13,8 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// The other keepers declare the leader stolen while it runs, all in the same instant. Their boxes
-// elect a new leader, whether the shard was asleep or not.
+// TestStolenLeader_IsReplaced has the other keepers declare the running leader stolen, all in the
+// same instant. Their boxes must elect a new leader, whether or not the shard was asleep.
 func TestStolenLeader_IsReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)

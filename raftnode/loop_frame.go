@@ -13,12 +13,12 @@ import (
 
 // Limits of one frame between two boxes.
 const (
-	maxFrameBytes    = 1 << 20 // bytes
+	maxFrameBytes    = 1 << 20
 	maxFrameMessages = 4096
 )
 
-// frame is what one box sends another in one go: the raft messages of all their
-// common shards, and at most one beat.
+// frame is what one box sends to another at once: the Raft messages of all shards that they share,
+// and at most one heartbeat.
 type frame struct {
 	Raft              []raftMessage     `cbor:"1,keyasint,omitempty"`
 	Sleep             []sleepMessage    `cbor:"2,keyasint,omitempty"`
@@ -31,20 +31,20 @@ type frame struct {
 	RemovalNotices    []removalNotice   `cbor:"9,keyasint,omitempty"`
 }
 
-// raftMessage is one message of a shard's raft group.
+// raftMessage is one message of a shard's Raft group.
 type raftMessage struct {
 	Shard   ident.ShardID `cbor:"1,keyasint"`
-	Message []byte        `cbor:"2,keyasint"` // raftpb.Message
+	Message []byte        `cbor:"2,keyasint"` // an encoded raftpb.Message
 }
 
-// sleepMessage is a leader's word that its group may stop ticking: everybody has
-// everything. A follower that differs in any number stays awake.
+// sleepMessage is a leader's announcement that its group may stop ticking, because every replica
+// has every entry. A follower that disagrees with any of the values stays awake.
 type sleepMessage struct {
 	Shard  ident.ShardID   `cbor:"1,keyasint"`
 	To     ident.ReplicaID `cbor:"2,keyasint"`
 	Leader ident.ReplicaID `cbor:"3,keyasint"`
 	Term   uint64          `cbor:"4,keyasint"`
-	Index  uint64          `cbor:"5,keyasint"` // last and committed
+	Index  uint64          `cbor:"5,keyasint"` // the last index, which is also committed
 }
 
 // wakeRequest asks the leader's box to wake a shard.
@@ -58,58 +58,59 @@ type snapshotFailure struct {
 	From  ident.ReplicaID `cbor:"2,keyasint"`
 }
 
-// progressRequest is a leader's question whether a replica has every chunk. A replica
-// of which that is not known counts as one that misses some.
+// progressRequest is a leader's query whether a replica has every chunk. Until that is known, the
+// replica counts as missing some.
 type progressRequest struct {
 	Shard ident.ShardID   `cbor:"1,keyasint"`
 	To    ident.ReplicaID `cbor:"2,keyasint"`
 
-	// From level 2 on.
-	WantChecksum     bool          `cbor:"3,keyasint,omitempty"` // the sum of its state is asked for, too
-	ExpectedChecksum stateChecksum `cbor:"4,keyasint,omitzero"`  // the leader's, where the replica told another
+	// The following fields are sent from format level 2 on.
+	WantChecksum     bool          `cbor:"3,keyasint,omitempty"` // also report the checksum of the state
+	ExpectedChecksum stateChecksum `cbor:"4,keyasint,omitzero"`  // the leader's checksum, if the replica reported a different one
 }
 
-// stateChecksum is the sum of a state after an entry; see kv.Store.ChecksumSumAt.
+// stateChecksum is the checksum of a state after an entry; see [kv.Store.ChecksumSumAt].
 type stateChecksum struct {
 	Index uint64 `cbor:"1,keyasint"`
 	Sum   uint64 `cbor:"2,keyasint"`
 }
 
-// progressReport answers it, and comes unasked when it changes: every chunk of every
-// entry up to CompleteTo is here.
+// progressReport answers a [progressRequest], and is also sent unasked when the answer changes. The
+// sender has every chunk of every entry up to CompleteTo.
 type progressReport struct {
 	Shard             ident.ShardID   `cbor:"1,keyasint"`
 	From              ident.ReplicaID `cbor:"2,keyasint"`
-	CompleteTo        uint64          `cbor:"3,keyasint,omitempty"` // Applied when nothing is missing
+	CompleteTo        uint64          `cbor:"3,keyasint,omitempty"` // equal to Applied if nothing is missing
 	Applied           uint64          `cbor:"4,keyasint,omitempty"`
-	ReceivingSnapshot bool            `cbor:"5,keyasint,omitempty"` // a snapshot is on its way here, or being put in place
-	Checksum          stateChecksum   `cbor:"6,keyasint,omitzero"`  // if it was asked for
+	ReceivingSnapshot bool            `cbor:"5,keyasint,omitempty"` // a snapshot is being fetched or installed
+	Checksum          stateChecksum   `cbor:"6,keyasint,omitzero"`  // set if it was requested
 }
 
-// membershipQuery is the question of a replica that the placement does not name any
-// more whether its shard still counts it. Raft itself never tells a removed replica.
+// membershipQuery is sent by a replica that the placement no longer lists. It asks whether the
+// replica is still a member of its shard. Raft itself never notifies a removed replica.
 type membershipQuery struct {
 	Shard       ident.ShardID   `cbor:"1,keyasint"`
 	From        ident.ReplicaID `cbor:"2,keyasint"`
 	Applied     uint64          `cbor:"3,keyasint,omitempty"`
-	TrustLeader bool            `cbor:"4,keyasint,omitempty"` // from level 2 on: the leader's word will do, whatever it has applied
+	TrustLeader bool            `cbor:"4,keyasint,omitempty"` // from level 2: the leader's answer suffices, whatever it has applied
 }
 
-// removalNotice answers it: a membership that was committed does not count the replica.
+// removalNotice answers a [membershipQuery]: a committed membership does not include the replica.
 type removalNotice struct {
 	Shard ident.ShardID   `cbor:"1,keyasint"`
 	To    ident.ReplicaID `cbor:"2,keyasint"`
 }
 
-// heartbeat says that a box lives; one per pair of boxes and interval.
+// heartbeat shows that a box is alive. One is sent per pair of boxes and interval.
 type heartbeat struct {
-	BootID      uint64 `cbor:"1,keyasint"`           // drawn at every start
-	SleepDigest uint64 `cbor:"2,keyasint"`           // of the sleeping shards that the sender leads, with their terms
-	SentAt      int64  `cbor:"3,keyasint"`           // the sender's clock in nanoseconds, echoed
-	Echo        int64  `cbor:"4,keyasint,omitempty"` // the receiver's last Sent
-	EchoDelay   int64  `cbor:"5,keyasint,omitempty"` // nanoseconds between its arrival and this beat
+	BootID      uint64 `cbor:"1,keyasint"`           // random, new at every startup
+	SleepDigest uint64 `cbor:"2,keyasint"`           // hash of the sleeping shards that the sender leads, with their terms
+	SentAt      int64  `cbor:"3,keyasint"`           // the sender's clock in nanoseconds; the receiver echoes it
+	Echo        int64  `cbor:"4,keyasint,omitempty"` // SentAt of the last heartbeat from the receiver
+	EchoDelay   int64  `cbor:"5,keyasint,omitempty"` // nanoseconds from the arrival of that heartbeat to this one
 
-	// Only in a circle of level 2: a box of level 1 refuses the whole frame.
+	// Watermarks is sent only in a circle at format level 2. A box at level 1 would reject the
+	// whole frame.
 	Watermarks *watermark.Update `cbor:"6,keyasint,omitempty"`
 }
 
@@ -117,7 +118,7 @@ func (f frame) isEmpty() bool {
 	return f.Heartbeat == nil && f.maxListLen() == 0
 }
 
-// maxListLen is the length of the longest list.
+// maxListLen returns the length of the longest message list in the frame.
 func (f frame) maxListLen() int {
 	return max(len(f.Raft), len(f.Sleep), len(f.Wake), len(f.SnapshotFailures), len(f.ProgressRequests), len(f.ProgressReports), len(f.MembershipQueries), len(f.RemovalNotices))
 }

@@ -10,8 +10,8 @@ import (
 	"redhen/provision/ident"
 )
 
-// heartbeatTracker is who is there: one beat per pair of boxes and second, whatever the
-// number of shards. It belongs to the loop.
+// heartbeatTracker tracks which boxes are online. Each pair of boxes exchanges one heartbeat per
+// second, however many shards they share. It is owned by the Raft loop.
 type heartbeatTracker struct {
 	*nodeCore
 	loop       *raftLoop
@@ -19,20 +19,21 @@ type heartbeatTracker struct {
 	peerStates map[ident.BoxID]*peerState
 }
 
-// peerState is what was heard of one box.
+// peerState is what has been received from one other box.
 type peerState struct {
 	frameTiming
 	heartbeatCodec
-	lastHeartbeat time.Time // of the last beat; zero before the first, and when silence was noticed
-	lastSeen      time.Time // of the last beat, whatever came after
-	onlineSince   time.Time // of the first beat without a break
+	lastHeartbeat time.Time // lastHeartbeat heartbeat; zero before the first one and after the box went offline
+	lastSeen      time.Time // last heartbeat; never reset
+	onlineSince   time.Time // first heartbeat of the current uninterrupted run
 	bootID        uint64
-	pendingEcho   int64 // its Sent, to be echoed
+	pendingEcho   int64 // SentAt of the peer's last heartbeat, to be echoed
 	arrivedAt     time.Time
 	rtt           time.Duration
 }
 
-// isOnline reports whether the box was heard lately.
+// isOnline reports whether a heartbeat of the box has arrived recently. This box itself is always
+// online.
 func (b *heartbeatTracker) isOnline(box ident.BoxID) bool {
 	if box == b.cfg.Box {
 		return true
@@ -41,7 +42,8 @@ func (b *heartbeatTracker) isOnline(box ident.BoxID) bool {
 	return p != nil && !p.lastHeartbeat.IsZero() && b.now().Sub(p.lastHeartbeat) < offlineTimeout
 }
 
-// onlineSince returns since when the box has been heard without a break, zero when it is not.
+// onlineSince returns since when the box has been online without interruption, or zero if it is
+// offline.
 func (b *heartbeatTracker) onlineSince(box ident.BoxID) time.Time {
 	if !b.isOnline(box) {
 		return time.Time{}
@@ -49,7 +51,7 @@ func (b *heartbeatTracker) onlineSince(box ident.BoxID) time.Time {
 	return b.peerStates[box].onlineSince
 }
 
-// sendAll beats to every box of the circle, and notices who fell silent.
+// sendAll sends a heartbeat to every box of the circle, and detects boxes that have gone offline.
 func (b *heartbeatTracker) sendAll() {
 	for _, box := range b.peers.OtherMembers() {
 		p := b.stateOf(box)
@@ -67,7 +69,7 @@ func (b *heartbeatTracker) sendAll() {
 	b.detectOfflineBoxes()
 }
 
-// sendTo sends a beat in as few bytes as the box can read.
+// sendTo sends a heartbeat in the shortest form that the box can read.
 func (b *heartbeatTracker) sendTo(to ident.BoxID, p *peerState, hb *heartbeat) {
 	if short := p.encodeShort(*hb); short != nil {
 		b.cfg.Net.Send(to, short)
@@ -75,7 +77,7 @@ func (b *heartbeatTracker) sendTo(to ident.BoxID, p *peerState, hb *heartbeat) {
 	}
 	b.loop.enqueueMessage(to, func(f *frame) { f.Heartbeat = hb }, 64+hb.Watermarks.Size())
 	if p.shouldSendKeepalive() {
-		b.loop.sendFrame(to) // first: what a box reads is forgotten with its boot number
+		b.loop.sendFrame(to) // heartbeat first: a new boot ID resets what the peer knows this box can read
 		b.sendKeepalive(to)
 	}
 }
@@ -87,8 +89,8 @@ func (b *heartbeatTracker) handleShortHeartbeat(from ident.BoxID, short []byte) 
 	}
 }
 
-// detectOfflineBoxes wakes what is shared with boxes that fell silent, also those that
-// are in the circle no more and are sent nothing.
+// detectOfflineBoxes wakes the shards shared with boxes that have gone offline. That includes boxes
+// that have left the circle and are no longer sent heartbeats.
 func (b *heartbeatTracker) detectOfflineBoxes() {
 	for _, box := range slices.Sorted(maps.Keys(b.peerStates)) {
 		if p := b.peerStates[box]; !p.lastHeartbeat.IsZero() && !b.isOnline(box) {
@@ -101,8 +103,8 @@ func (b *heartbeatTracker) detectOfflineBoxes() {
 	b.loop.wakeLeaderlessShards()
 }
 
-// wakeLeaderlessShards has the others wake the shards that are awake here and know no
-// leader: it may sleep, and a replica without a vote never asks for one.
+// wakeLeaderlessShards asks the other boxes to wake the shards that are awake here and have no
+// known leader. The leader may be asleep, and a learner never starts an election.
 func (l *raftLoop) wakeLeaderlessShards() {
 	for shard, g := range l.groups {
 		if g.asleep || g.leaderID != 0 || g.rep.failure() != nil || g.rep.timeWithoutLeader() < offlineTimeout {
@@ -125,8 +127,9 @@ func (b *heartbeatTracker) stateOf(box ident.BoxID) *peerState {
 	return p
 }
 
-// handleHeartbeat takes a beat. A box that is new, back or restarted, and one whose word on
-// what it leads differs from ours, wakes what we share with it.
+// handleHeartbeat processes a heartbeat. It wakes the shards shared with the sender if that box is
+// new, back online or restarted, or if the two boxes disagree about the sleeping shards that it
+// leads.
 func (b *heartbeatTracker) handleHeartbeat(from ident.BoxID, hb heartbeat) {
 	p, now := b.stateOf(from), b.now()
 	fresh := p.lastHeartbeat.IsZero() || p.bootID != hb.BootID
@@ -156,9 +159,9 @@ func (b *heartbeatTracker) handleHeartbeat(from ident.BoxID, hb heartbeat) {
 	b.peers.RecordHeartbeat(from, time.Unix(0, hb.SentAt), p.rtt)
 }
 
-// sleepDigest sums up the sleeping shards that leader leads and other shares, with
-// their terms; a replica that stopped does not sleep, so that the others find
-// another leader. Both boxes compute it from what they know; a difference wakes.
+// sleepDigest hashes the IDs and terms of the sleeping shards that leader leads and other has a
+// replica of. A replica that has stopped does not count as sleeping, so that the others elect a new
+// leader. Both boxes compute the digest from their own view, and a mismatch wakes the shards.
 func (l *raftLoop) sleepDigest(leader, other ident.BoxID) uint64 {
 	var shards []ident.ShardID
 	for shard, g := range l.groups {
@@ -177,9 +180,9 @@ func (l *raftLoop) sleepDigest(leader, other ident.BoxID) uint64 {
 	return h.Sum64()
 }
 
-// wakeShared wakes the shards that this box shares with another; when it fell
-// silent, only those that one of the two leads: a leader must notice that its
-// quorum is gone.
+// wakeShared wakes the shards that this box shares with another box. If that box went offline, it
+// wakes only the shards that one of the two leads, because a leader must notice that it has lost
+// its quorum.
 func (l *raftLoop) wakeShared(box ident.BoxID, wentOffline bool) {
 	for _, g := range l.groups {
 		if g.leaderBox() == box || g.membership.ReplicaOnBox(box) != 0 && (!wentOffline || g.isLeader()) {

@@ -5,30 +5,33 @@ import (
 	"time"
 )
 
-// Most beats say what the one before them said, but for their times. Between boxes that know of it, such a beat goes as a
-// brief, a frame of its own: one byte that says whether it has an echo, and with which no other frame begins, and two bytes each
-// of Sent, Echo and Lay. The box that gets it makes a whole beat of it again.
+// Most heartbeats repeat the previous one except for their timestamps. Between boxes that support
+// it, such a heartbeat is sent as a short heartbeat, in a frame of its own. Its first byte says
+// whether it has an echo, and no other kind of frame starts with that byte. SentAt, Echo and
+// EchoDelay follow with two bytes each. The receiver reconstructs the full heartbeat.
 const (
 	shortHeartbeatSize      = 7
-	shortHeartbeatTimeShift = 18                                  // times go in units of 2^18 ns, a quarter of a millisecond
-	shortHeartbeatWrap      = 1 << (16 + shortHeartbeatTimeShift) // and come round after 17 s
+	shortHeartbeatTimeShift = 18                                  // times are sent in units of 2^18 ns, about a quarter of a millisecond
+	shortHeartbeatWrap      = 1 << (16 + shortHeartbeatTimeShift) // times wrap around after 17 s
 	shortHeartbeatTimeUnit  = int64(1) << shortHeartbeatTimeShift // in nanoseconds
-	fullHeartbeatEvery      = 30                                  // of so many beats one goes whole, whatever it says
-	maxHeartbeatReorder     = int64(offlineTimeout)               // a beat may be overtaken by one that is so much later
+	fullHeartbeatEvery      = 30                                  // one heartbeat in this many is sent in full, whatever its content
+	maxHeartbeatReorder     = int64(offlineTimeout)               // a heartbeat may be overtaken by one sent this much later
 )
 
-// heartbeatCodec is what two boxes have said to each other in their beats, as one of them knows it.
+// heartbeatCodec is one box's record of the heartbeats that it has exchanged with another box. It
+// is used to encode and decode short heartbeats.
 type heartbeatCodec struct {
-	supportsShort    bool      // the other box has sent a sign since its start: it reads briefs, and statusRequest.ShardsHash
-	sentCount        int       // of the beats sent since it was first heard
-	lastSent         heartbeat // the last of them
-	contentChangedAt int64     // Sent of the first that said so
-	lastEchoed       int64     // Sent of the last that has arrived
-	lastReceived     heartbeat // the last one of the other box
+	supportsShort    bool      // the peer sent a keepalive since it started, so it reads short heartbeats and statusRequest.ShardsHash
+	sentCount        int       // heartbeats sent since the peer came online
+	lastSent         heartbeat // the last heartbeat sent
+	contentChangedAt int64     // SentAt of the first heartbeat with the current content
+	lastEchoed       int64     // SentAt of the last heartbeat that the peer has confirmed
+	lastReceived     heartbeat // the last heartbeat received from the peer
 }
 
-// encodeShort notes a beat that is about to go, and returns its brief; nil where it must go whole. What it says has to
-// have arrived, and its clock to have gone on as clocks do.
+// encodeShort records a heartbeat that is about to be sent and returns its short form. It returns
+// nil if the heartbeat must be sent in full. The short form requires that the peer has already
+// received the same content, and that the clock has advanced normally.
 func (b *heartbeatCodec) encodeShort(next heartbeat) []byte {
 	if step := time.Duration(next.SentAt - b.lastSent.SentAt); next.SleepDigest != b.lastSent.SleepDigest || step < 0 || step > 2*heartbeatInterval {
 		b.contentChangedAt = next.SentAt &^ (shortHeartbeatTimeUnit - 1)
@@ -49,10 +52,11 @@ func (b *heartbeatCodec) encodeShort(next heartbeat) []byte {
 	return out
 }
 
-// shouldSendKeepalive reports whether a sign is to follow the beat that was noted last.
+// shouldSendKeepalive reports whether a keepalive should follow the heartbeat that was recorded
+// last.
 func (b *heartbeatCodec) shouldSendKeepalive() bool { return b.sentCount%fullHeartbeatEvery == 1 }
 
-// recordReceived notes a beat of the other box; fresh: the first one of a while.
+// recordReceived records a heartbeat from the peer. fresh is true for the first one after a gap.
 func (b *heartbeatCodec) recordReceived(in heartbeat, fresh bool) {
 	if in.BootID != b.lastReceived.BootID {
 		b.supportsShort, b.lastEchoed = false, 0
@@ -67,7 +71,8 @@ func (b *heartbeatCodec) recordReceived(in heartbeat, fresh bool) {
 
 func isShortHeartbeat(frame []byte) bool { return len(frame) == shortHeartbeatSize && frame[0] <= 1 }
 
-// decodeShort returns the beat that a brief stands for; false before a whole one has come.
+// decodeShort returns the full heartbeat that a short one stands for. It returns false if no full
+// heartbeat has been received yet.
 func (b *heartbeatCodec) decodeShort(short []byte) (heartbeat, bool) {
 	part := func(i int) int64 { return int64(binary.BigEndian.Uint16(short[1+2*i:])) << shortHeartbeatTimeShift }
 	out := heartbeat{BootID: b.lastReceived.BootID, SleepDigest: b.lastReceived.SleepDigest, SentAt: unwrapTime(b.lastReceived.SentAt-maxHeartbeatReorder, part(0))}
@@ -77,5 +82,6 @@ func (b *heartbeatCodec) decodeShort(short []byte) (heartbeat, bool) {
 	return out, b.lastReceived.SentAt != 0
 }
 
-// unwrapTime returns the first time from one on whose remainder by shortHeartbeatWrap is rest.
+// unwrapTime returns the earliest time at or after from whose remainder modulo shortHeartbeatWrap
+// is rest.
 func unwrapTime(from, rest int64) int64 { return from + (rest-from)&(shortHeartbeatWrap-1) }

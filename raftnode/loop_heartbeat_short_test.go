@@ -9,7 +9,9 @@ import (
 	"redhen/raftnode/network/watermark"
 )
 
-// Rule: a brief gives its beat again, to a quarter of a millisecond, whatever the two clocks show; what it cannot say goes whole.
+// TestShortHeartbeat_ExpandsToFullHeartbeat checks that a short heartbeat reproduces the full
+// heartbeat to within a quarter of a millisecond, whatever the two clocks show. A heartbeat that
+// the short form cannot express must be sent in full.
 func TestShortHeartbeat_ExpandsToFullHeartbeat(t *testing.T) {
 	var sender, receiver heartbeatCodec
 	now, ahead, digest := time.Date(2026, 1, 1, 0, 0, 0, 7, time.UTC).UnixNano(), int64(400*time.Hour), uint64(5)
@@ -59,8 +61,9 @@ func TestShortHeartbeat_ExpandsToFullHeartbeat(t *testing.T) {
 	}
 }
 
-// Rule: a box of an earlier release, which gives no signs, gets a whole beat every second and no frame that it cannot read;
-// also when it was of this release before its last start.
+// TestShortHeartbeat_NotSentToOldBox checks that a box of an earlier release, which sends no empty
+// keepalive frames, gets a full heartbeat every second and no frame that it cannot decode. This
+// also holds if the box ran the current release before its last restart.
 func TestShortHeartbeat_NotSentToOldBox(t *testing.T) {
 	other := keyFromName(t, "other").BoxID()
 	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {

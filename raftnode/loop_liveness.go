@@ -7,26 +7,27 @@ import (
 	"redhen/provision/ident"
 )
 
-// Every frame is a sign that its box lives. One that gives none for a little longer than a beat takes is overdue: long before it
-// counts as away, nobody waits for it any more, and what it leads gets another leader (group_election.go). Time is counted in ticks
-// here, so that a box which stood still itself does not blame the others.
+// Every frame shows that its sender is alive. A box that sends none for a little longer than the
+// heartbeat interval is overdue. That happens long before it counts as offline. No box waits for an
+// overdue box, and the shards that it leads get another leader (group_election.go). Time is counted
+// in ticks here, so that a box that was itself frozen does not blame the others.
 
-// frameTiming is how a box has been heard of late.
+// frameTiming records how punctually a box's frames have arrived recently.
 type frameTiming struct {
-	sinceLastFrame time.Duration // since its last frame
-	recentLateness time.Duration // by so much it was, not long ago; it fades
+	sinceLastFrame time.Duration // time since the last frame
+	recentLateness time.Duration // how late the box has been recently; decays over time
 	overdue        bool
 }
 
-// allowedLateness is by how much the next sign of a box may be late.
+// allowedLateness returns how late the next frame of a box may be.
 func (p *peerState) allowedLateness() time.Duration {
 	return min(heartbeatGracePeriod+2*p.rtt+p.recentLateness, offlineTimeout-heartbeatInterval)
 }
 
-// recordFrame is told of every frame.
+// recordFrame is called for every frame that arrives.
 func (b *heartbeatTracker) recordFrame(from ident.BoxID) {
 	p := b.stateOf(from)
-	if p.sinceLastFrame < offlineTimeout { // else it was away
+	if p.sinceLastFrame < offlineTimeout { // otherwise the box was offline, not late
 		p.recentLateness = max(p.recentLateness, min(p.sinceLastFrame-heartbeatInterval-b.cfg.TickInterval, maxExtraLateness))
 	}
 	if p.sinceLastFrame = 0; p.overdue {
@@ -36,7 +37,7 @@ func (b *heartbeatTracker) recordFrame(from ident.BoxID) {
 	}
 }
 
-// detectOverdueBoxes finds who is overdue.
+// detectOverdueBoxes detects the boxes that are overdue.
 func (b *heartbeatTracker) detectOverdueBoxes() {
 	b.interruptions.tick()
 	for box, p := range b.peerStates {
@@ -56,20 +57,22 @@ func (b *heartbeatTracker) detectOverdueBoxes() {
 	}
 }
 
-// isResponsive reports whether a box is heard and not overdue, or is this one.
+// isResponsive reports whether a box is online and not overdue, or is this box.
 func (b *heartbeatTracker) isResponsive(box ident.BoxID) bool {
 	return box == b.cfg.Box || b.isOnline(box) && !b.peerStates[box].overdue
 }
 
-// sendKeepalive sends a frame that says nothing. Every release takes one; those that read briefs send them, too.
-// It may be called from any goroutine.
+// sendKeepalive sends an empty frame. Every release accepts one, and releases that read short
+// heartbeats also send them. It may be called from any goroutine.
 func (b *nodeCore) sendKeepalive(to ident.BoxID) { b.cfg.Net.Send(to, encodeFrame(&frame{})) }
 
-// keepaliveSender gives signs while the loop is late with its beats, as when it waits for the card; but not for a loop that hangs.
+// keepaliveSender sends keepalives while the Raft loop is late with its heartbeats, for example
+// while it waits for the disk. It stops after a while, so that it does not cover for a loop that
+// hangs.
 type keepaliveSender struct {
 	*nodeCore
 	timer     *time.Timer
-	remaining atomic.Int32 // signs
+	remaining atomic.Int32 // keepalives that may still be sent
 }
 
 func newKeepaliveSender(b *nodeCore) *keepaliveSender {
@@ -79,7 +82,7 @@ func newKeepaliveSender(b *nodeCore) *keepaliveSender {
 	return d
 }
 
-// reset is told of every beat.
+// reset restarts the timer. It is called at every heartbeat.
 func (d *keepaliveSender) reset() {
 	d.remaining.Store(int32(offlineTimeout / heartbeatGracePeriod))
 	d.timer.Reset(heartbeatInterval + heartbeatGracePeriod/4)
@@ -100,10 +103,10 @@ func (d *keepaliveSender) stop() {
 	d.timer.Stop()
 }
 
-// logWatchdog is for how long the loop has waited for the raft log.
+// logWatchdog tracks how long the Raft loop has been waiting for the Raft log.
 type logWatchdog struct {
-	pendingWrites int       // that it has not answered
-	lastProgress  time.Time // it answered one, or got the first of them
+	pendingWrites int       // pendingWrites that have not completed
+	lastProgress  time.Time // when the last write completed, or the first pending one was submitted
 }
 
 func (w *logWatchdog) writeStarted(now time.Time) {
@@ -116,7 +119,7 @@ func (w *logWatchdog) writeFinished(now time.Time) {
 	w.pendingWrites, w.lastProgress = w.pendingWrites-1, now
 }
 
-// isHung reports whether it is more than a stall of the card.
+// isHung reports whether the wait is longer than an ordinary SD card stall.
 func (w *logWatchdog) isHung(now time.Time) bool {
 	return w.pendingWrites > 0 && now.Sub(w.lastProgress) > logHangTimeout
 }

@@ -7,14 +7,15 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// placementCache is all placements, decoded once for each state of the circle's records. It is the loop's.
+// placementCache caches all placements, decoded once for each version of the circle state. It is
+// owned by the Raft loop.
 type placementCache struct {
 	rep     *replica
-	applied uint64 // its state had at least so much
+	applied uint64 // the circle state had applied at least this index
 	all     map[ident.ShardID]circlestate.Placement
 }
 
-// current returns them as they are now, for reading alone; nil without a circle.
+// current returns the current placements, or nil without a circle. The caller must not modify them.
 func (w *placementCache) current(c *circleReader) map[ident.ShardID]circlestate.Placement {
 	rep := c.replicas.get(ident.CircleShard)
 	if rep == nil {
@@ -22,7 +23,7 @@ func (w *placementCache) current(c *circleReader) map[ident.ShardID]circlestate.
 	}
 	if applied := rep.AppliedIndex(); w.rep != rep || w.applied != applied || w.all == nil {
 		*w = placementCache{rep: rep, applied: applied}
-		_ = c.ViewCircleState(func(v circlestate.View) error { // what cannot be read is no wish
+		_ = c.ViewCircleState(func(v circlestate.View) error { // an unreadable circle state yields no placements
 			w.all = maps.Collect(v.Placements())
 			return nil
 		})

@@ -10,7 +10,7 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// propose hands an entry to the raft group that this box leads; on the loop.
+// propose proposes an entry to a Raft group that this box leads. It runs on the Raft loop.
 func (l *raftLoop) propose(shard ident.ShardID, by ident.BoxID, e entry.Entry) error {
 	g := l.groups[shard]
 	if g == nil || !g.isLeader() {
@@ -34,7 +34,7 @@ func (l *raftLoop) propose(shard ident.ShardID, by ident.BoxID, e entry.Entry) e
 		}
 	}
 	b := e.Encode()
-	if _, err := entry.Decode(b); err != nil { // applied, it would stop the shard everywhere
+	if _, err := entry.Decode(b); err != nil { // applying an undecodable entry would stop the shard on every box
 		return err
 	}
 	g.wake()
@@ -50,8 +50,8 @@ var (
 	errMembershipChanging = errors.New("the shard's members are being changed")
 )
 
-// stampWrite returns an encoded write as this leader puts it into the log: with the catalog's time,
-// and without a floor that was true in another era.
+// stampWrite returns an encoded write in the form in which this leader logs it. It adds the
+// catalog's time, and clears a floor that belongs to another era.
 func (g *raftGroup) stampWrite(body []byte) ([]byte, error) {
 	w, err := catalog.DecodeWrite(body)
 	if err != nil {
@@ -65,18 +65,18 @@ func (g *raftGroup) stampWrite(body []byte) ([]byte, error) {
 	return catalog.EncodeWrite(w.ForLevel(max(w.Level, g.rep.level())))
 }
 
-// hasPendingConfChange reports whether a change of membership may stand in the log that is not
-// in force here. A write behind it would be committed by the majority before it and
-// be answered as kept by the one after it: when a second house begins to vote, as
-// kept in two houses, of which one has it. It is refused until the change is in force.
+// hasPendingConfChange reports whether the log may contain a membership change that is not in
+// effect here yet. Writes are refused until it is. A write after such a change would be committed
+// by the old majority, but reported as durable on the new one. For example, when a second house
+// becomes a voter, the write would be reported as stored in two houses although only one has it.
 func (g *raftGroup) hasPendingConfChange() bool {
 	return g.confChangeProposed || g.rawNode.BasicStatus().Applied < g.confChangeIndex
 }
 
-// trackAppended follows where the log ends, and where the last change of membership stands in it.
+// trackAppended updates the index of the last entry and of the last membership change in the log.
 func (g *raftGroup) trackAppended(entries []*pb.Entry) {
 	for i, e := range entries {
-		if i == 0 && e.GetIndex() <= g.confChangeIndex { // replaced
+		if i == 0 && e.GetIndex() <= g.confChangeIndex { // the change was overwritten
 			g.confChangeIndex = e.GetIndex() - 1
 		}
 		if t := e.GetType(); t == pb.EntryConfChange || t == pb.EntryConfChangeV2 {
@@ -86,7 +86,7 @@ func (g *raftGroup) trackAppended(entries []*pb.Entry) {
 	}
 }
 
-// followWriter lets leadership follow a box that keeps writing.
+// followWriter counts a write, and transfers leadership to a box that keeps writing.
 func (g *raftGroup) followWriter(by ident.BoxID) {
 	if g.writeStreak.box != by {
 		g.writeStreak = writeStreak{box: by}

@@ -98,7 +98,7 @@ func TestLoop_MalformedMessageStopsOneShard(t *testing.T) {
 	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
 		g, unaffected := n.createLeaderShard(7, other), n.createLeaderShard(8, other)
 		n.runOnLoopAndWait(func() {
-			g.step(other, &pb.Message{ // raft reads eight bytes of it
+			g.step(other, &pb.Message{ // Raft expects eight bytes of Context
 				Type: pb.MsgHeartbeatResp.Enum(), From: proto.Uint64(2), To: proto.Uint64(1), Context: []byte{1, 2, 3},
 				Term: proto.Uint64(g.rawNode.BasicStatus().GetTerm()),
 			})
@@ -243,7 +243,7 @@ func TestLoop_StatusDoesNotBlockOnOutbox(t *testing.T) {
 	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
 		n.createLeaderShard(7)
 		s := n.spaces.Space(7)
-		s.outbox = outbox.New(n.spaces.outboxConfig, outbox.SpaceInfo{ID: 7, Level: func() uint64 { // asked while the outbox is locked
+		s.outbox = outbox.New(n.spaces.outboxConfig, outbox.SpaceInfo{ID: 7, Level: func() uint64 { // called while the outbox is locked
 			n.runOnLoopAndWait(func() { n.loop.status(map[ident.ShardID]ShardStatus{}) })
 			return 1
 		}})
@@ -252,7 +252,8 @@ func TestLoop_StatusDoesNotBlockOnOutbox(t *testing.T) {
 	})
 }
 
-// blockingReadFS is one that opens no chunk for reading before it is released.
+// blockingReadFS is a file system that blocks every attempt to open a chunk for reading until
+// released is closed.
 type blockingReadFS struct {
 	vfs.OS
 	released chan struct{}
@@ -265,8 +266,9 @@ func (d blockingReadFS) OpenFile(name string, flag int) (vfs.File, error) {
 	return d.OS.OpenFile(name, flag)
 }
 
-// Rule: after a start it takes minutes to look at every chunk of a large disk. Nothing waits for that: neither
-// the loop, without which the box is dark for others, nor the status, by which others know that it lives.
+// TestStart_ChunkScanBlocksNothing checks that neither the Raft loop nor the status waits for the
+// scan of all chunks after a start, which takes minutes on a large disk. Without the loop the box
+// is unreachable for its peers, and the status tells them that the box is alive.
 func TestStart_ChunkScanBlocksNothing(t *testing.T) {
 	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
 		if _, err := n.cfg.Chunks.Put([]byte("egg")); err != nil {
@@ -322,23 +324,23 @@ func TestLoop_CoalescesCircleChanges(t *testing.T) {
 func TestLoop_AbandonedReplicaReleasesWaiters(t *testing.T) {
 	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
 		g := n.createLeaderShard(7)
-		n.createLeaderShard(8) // stays
+		n.createLeaderShard(8) // this shard is not abandoned
 		s := n.spaces.Space(7)
 		ended := make(chan string, 3)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		go func() { // a write that was committed elsewhere
+		go func() { // a write that another box committed
 			if s.waitForLocalApply(ctx, 1000) && s.seenIndex == 1000 {
 				ended <- "write"
 			}
 		}()
-		go func() { // one that looks for the leader
+		go func() { // a caller that waits for the leader
 			g.rep.published.Store(&publishedStatus{})
 			if _, err := n.proposer.waitForLeader(ctx, g.rep); err != nil {
 				ended <- "leader"
 			}
 		}()
-		go func() { // and what is owed
+		go func() { // the fetcher of missing chunks
 			g.rep.missing.run(g.rep.replicaCtx)
 			ended <- "debt"
 		}()
@@ -398,7 +400,8 @@ func TestRead_UnknownShardCreatesNoSpace(t *testing.T) {
 	})
 }
 
-// What a write builds on was decided, and then lost with the disks that had it: it does not wait for ever.
+// TestWrite_CommitsAfterDependencyIsLost checks that a write does not wait forever for an earlier
+// write that was committed and then lost with the disks that stored it.
 func TestWrite_CommitsAfterDependencyIsLost(t *testing.T) {
 	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
 		n.createLeaderShard(7)

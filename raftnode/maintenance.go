@@ -13,8 +13,8 @@ import (
 	"redhen/raftnode/storage/uptime"
 )
 
-// maintenanceRunner is what a box does for the bytes that it keeps, beside people's work: it
-// reads them again, mends what has rotted, and removes what nothing needs.
+// maintenanceRunner runs the background maintenance of the data that a box stores. It scrubs the
+// data, repairs corruption, and removes what is no longer needed.
 type maintenanceRunner struct {
 	*nodeCore
 	gcRoots *gcRoots
@@ -23,7 +23,7 @@ type maintenanceRunner struct {
 	scrubber       *scrub.Scrubber
 	collector      *gc.Collector
 	repairRequests chan repairRequest
-	chunksCounted  chan struct{} // closed when every chunk was looked at
+	chunksCounted  chan struct{} // closed when every chunk has been counted
 }
 
 func (u *maintenanceRunner) open() {
@@ -40,7 +40,7 @@ func (u *maintenanceRunner) open() {
 	})
 }
 
-// start starts its tasks; each ends with the Node.
+// start starts the maintenance tasks. Each of them ends when the Node stops.
 func (u *maintenanceRunner) start() {
 	u.spawn(u.runStateBackups)
 	u.spawn(u.runEraser)
@@ -60,29 +60,31 @@ func (u *maintenanceRunner) start() {
 	}
 }
 
-// verifyDeferredStates verifies the states that the start did not read whole, one at a time, once people have had their turn.
+// verifyDeferredStates verifies, one at a time, the states that startup did not read in full. It
+// waits first, so that users get the disk.
 func verifyDeferredStates(ctx context.Context, reps []*replica) {
 	if len(reps) == 0 || !sleepCtx(ctx, startupVerifyDelay) {
 		return
 	}
 	for _, rep := range reps {
 		if rep.currentPhase() == phaseRunning {
-			_ = rep.verifyState(ctx) // which tells of it
+			_ = rep.verifyState(ctx) // verifyState logs the error
 		}
 	}
 }
 
-// chunkCountTimeout is how long whoever asks for the status waits for the first look at every chunk.
+// chunkCountTimeout is how long a status request waits for the initial count of the chunks.
 const chunkCountTimeout = time.Second
 
-// countChunks looks at every chunk, once after the start.
+// countChunks counts all chunks, once after startup.
 func (u *maintenanceRunner) countChunks(ctx context.Context) error {
 	defer close(u.chunksCounted)
 	u.cfg.Chunks.ScanUsage(ctx)
 	return nil
 }
 
-// chunkUsage returns how many chunks are here and their size in bytes, as far as they were counted.
+// chunkUsage returns the number of local chunks and their size in bytes, as far as they have been
+// counted.
 func (u *maintenanceRunner) chunkUsage(ctx context.Context) (chunks int, bytes int64) {
 	select {
 	case <-u.chunksCounted:
@@ -92,14 +94,15 @@ func (u *maintenanceRunner) chunkUsage(ctx context.Context) (chunks int, bytes i
 	return u.cfg.Chunks.CachedUsage()
 }
 
-// verifyRecentChunks reads again, once after the start, what was written last. After a power cut a disk may lack
-// what it had confirmed, and until somebody reads it such a chunk counts as a copy.
+// verifyRecentChunks verifies the most recently written chunks, once after startup. After a power
+// cut, a disk may lack data that it had acknowledged, and such a chunk counts as a copy until it is
+// read.
 func (u *maintenanceRunner) verifyRecentChunks(ctx context.Context) error {
 	bad := 0
 	// mutant: trust what a disk confirmed
 	for _, h := range u.cfg.Chunks.RecentlyWritten(ctx, recentChunkWindow) {
 		if _, err := u.cfg.Chunks.Verify(h); errors.Is(err, chunk.ErrDamaged) {
-			bad++ // others mend it
+			bad++ // runChunkRepair repairs it
 		}
 		if !sleepCtx(ctx, recentChunkVerifyDelay) {
 			return nil

@@ -10,20 +10,22 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// The bytes of a small file are in its raft entry, and in pages of the state file. When the file is
-// deleted permanently, both stay readable on the disk until something else takes their place.
+// The bytes of a small file are in its Raft entry, and in pages of the state file. When the file is
+// deleted permanently, both stay readable on the disk until something else overwrites them.
 
 const (
-	// firstEraseDelay is the time from the start to the first round, and eraseInterval that between two.
+	// firstEraseDelay is the time from startup to the first round, and eraseInterval is the time
+	// between two rounds.
 	firstEraseDelay = time.Hour
 	eraseInterval   = 8 * time.Hour
-	// maxLogEntryAge is how long an entry may stay in the log: deleted files and old versions expire after it.
+	// maxLogEntryAge is how long an entry may stay in the log. Deleted files and old versions
+	// expire after that time.
 	maxLogEntryAge = 30 * 24 * time.Hour
 )
 
-// runEraser overwrites what was deleted permanently, within a day.
+// runEraser overwrites permanently deleted data within a day.
 func (u *maintenanceRunner) runEraser(ctx context.Context) {
-	due := true // a round may have been interrupted before the start
+	due := true // a round may have been interrupted before this startup
 	for wait := firstEraseDelay; sleepCtx(ctx, wait); wait = eraseInterval {
 		for shard, rep := range u.replicas.all() {
 			if shard != ident.CircleShard && rep.currentPhase() == phaseRunning && rep.discardPurgedData(ctx) {
@@ -40,8 +42,8 @@ func (u *maintenanceRunner) runEraser(ctx context.Context) {
 	}
 }
 
-// discardPurgedData cuts the log behind the last permanent deletion, and frees the unused pages of the
-// state. It reports whether there was such a deletion.
+// discardPurgedData compacts the log past the last permanent deletion, and frees the unused pages
+// of the state. It reports whether there was such a deletion.
 func (r *replica) discardPurgedData(ctx context.Context) bool {
 	purged, last := r.hasPurged.Swap(false), r.lastErasableIndex()
 	if !purged && last == 0 {
@@ -62,14 +64,14 @@ func (r *replica) discardPurgedData(ctx context.Context) bool {
 	return true
 }
 
-// lastErasableIndex returns the index of the last applied entry that deletes permanently or is older
-// than maxLogEntryAge, and zero if the log has none.
+// lastErasableIndex returns the index of the last applied entry that deletes something permanently
+// or is older than [maxLogEntryAge]. It returns zero if the log has no such entry.
 func (r *replica) lastErasableIndex() uint64 {
 	first, err := r.Log.FirstIndex()
 	for i := r.AppliedIndex(); err == nil && i >= first && i > 0; i-- {
 		entries, err := r.Log.Entries(i, i+1, 0)
 		if err != nil || len(entries) == 0 {
-			return 0 // the log was cut meanwhile
+			return 0 // the log was compacted in the meantime
 		}
 		if w, ok := entry.ExtractWrite(entries[0]); ok && (w.Op.Kind == catalog.Purge || r.now().Sub(time.UnixMilli(w.Time)) > maxLogEntryAge) {
 			return i

@@ -14,19 +14,21 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// ErrStateCorruptNoPeer is what a box of level 1 says of a state file that has rotted on the disk while no other house
-// that has it is in reach: it is used as far as it goes, and fetched again when one is.
+// ErrStateCorruptNoPeer is what a box at format level 1 reports for a state file that is corrupt on
+// disk while no other house that has it is reachable. That box uses the file as far as possible,
+// and fetches it again when such a house is back.
 var ErrStateCorruptNoPeer = errors.New("the state file has rotted, and no other house has it now")
 
 const (
-	chunkRepairTimeout = time.Minute     // a chunk that has rotted is fetched so long before it counts as missing
-	chunkRepairDelay   = 2 * time.Second // who found it by reading fetches it first
+	chunkRepairTimeout = time.Minute     // how long a corrupt chunk is fetched before it counts as missing
+	chunkRepairDelay   = 2 * time.Second // lets the reader that found the corruption fetch the chunk first
 )
 
-// repairRequest asks for what was found damaged to be mended; left is told what could not be had.
+// repairRequest asks for the chunks that were found corrupt to be repaired. The channel receives
+// the number of chunks that could not be.
 type repairRequest struct{ unrepaired chan<- int }
 
-// runChunkRepair mends what anybody finds damaged, until ctx ends.
+// runChunkRepair repairs every chunk that is found to be corrupt, until ctx ends.
 func (u *maintenanceRunner) runChunkRepair(ctx context.Context) error {
 	unrepaired := map[chunk.Hash]bool{}
 	for {
@@ -53,8 +55,8 @@ func (u *maintenanceRunner) runChunkRepair(ctx context.Context) error {
 	}
 }
 
-// repairNow has everything mended that was found damaged so far, and returns how
-// many chunks cannot be had.
+// repairNow repairs all chunks that have been found corrupt so far, and returns how many of them
+// are unavailable.
 func (u *maintenanceRunner) repairNow(ctx context.Context) int {
 	unrepaired := make(chan int, 1)
 	select {
@@ -70,8 +72,8 @@ func (u *maintenanceRunner) repairNow(ctx context.Context) int {
 	}
 }
 
-// repairChunks fetches chunks that have rotted from other houses. What nothing here
-// needs is let go; what cannot be had is missing from now on, and returned.
+// repairChunks fetches corrupt chunks from other houses. It ignores the chunks that nothing here
+// needs. It returns the chunks that are unavailable, which count as missing from then on.
 func (u *maintenanceRunner) repairChunks(ctx context.Context, corrupt []chunk.Hash) (unrepaired []chunk.Hash) {
 	if len(corrupt) == 0 {
 		return nil
@@ -100,8 +102,9 @@ func (u *maintenanceRunner) repairChunks(ctx context.Context, corrupt []chunk.Ha
 	return unrepaired
 }
 
-// filterNeeded returns those of the chunks that the state here needs. A listing that is
-// lost itself hides what it lists: that is found when it is back (see missing).
+// filterNeeded returns those of the given chunks that the local state needs. If an index chunk is
+// itself lost, the chunks that it lists are hidden. They are found once it is back (see
+// [missingChunks]).
 func (r *replica) filterNeeded(ctx context.Context, corrupt []chunk.Hash) (needed []chunk.Hash) {
 	wanted := map[chunk.Hash]bool{}
 	for _, h := range corrupt {
@@ -116,7 +119,8 @@ func (r *replica) filterNeeded(ctx context.Context, corrupt []chunk.Hash) (neede
 	return needed
 }
 
-// forEachNeededChunk calls take with the chunks that the state here needs, with some more than once.
+// forEachNeededChunk calls visit for each chunk that the local state needs, possibly more than
+// once.
 func (r *replica) forEachNeededChunk(ctx context.Context, visit func(chunk.Hash)) {
 	var indexed []manifest.Content
 	err := r.State.View(func(rd kv.Reader) error {
@@ -142,8 +146,8 @@ func (r *replica) forEachNeededChunk(ctx context.Context, visit func(chunk.Hash)
 	}
 }
 
-// verifyStates verifies the state files of this box, and looks for chunks that they
-// name and that are not here, as at the beginning of a scrub.
+// verifyStates verifies this box's state files, and checks that the chunks that they refer to are
+// stored locally. It runs at the start of a scrub.
 func (u *maintenanceRunner) verifyStates(ctx context.Context) (read, bad int) {
 	reps := u.replicas.all()
 	for _, shard := range slices.Sorted(maps.Keys(reps)) {
@@ -163,8 +167,9 @@ func (u *maintenanceRunner) verifyStates(ctx context.Context) (read, bad int) {
 	return read, bad
 }
 
-// verifyState verifies the state file and its second copy. The replica of a bad one is opened anew (disk.Folder.Open).
-// Where both are good, what was set aside is not needed any more.
+// verifyState verifies the state file and its backup copy. A replica with a corrupt state is
+// reopened (see [replicadir.Folder.Open]). If both files are intact, the quarantined ones are no
+// longer needed and are deleted.
 func (r *replica) verifyState(ctx context.Context) error {
 	err := r.State.Check(ctx)
 	// mutant: never check the second copy
@@ -180,8 +185,9 @@ func (r *replica) verifyState(ctx context.Context) error {
 	return err
 }
 
-// audit looks whether everything is here that the state names, and has fetched
-// what is not. Unlike a rescan it leaves the replica complete until something is missing.
+// audit checks that every chunk that the state refers to is stored locally, and has the missing
+// ones fetched. Unlike rescan, it lets the replica count as complete until something is found to be
+// missing.
 func (m *missingChunks) audit(ctx context.Context) {
 	var contents []manifest.Content
 	err := m.rep.State.View(func(r kv.Reader) error {
@@ -207,7 +213,8 @@ func (m *missingChunks) audit(ctx context.Context) {
 	}
 }
 
-// markIncomplete has everything looked at again, and the leader told that chunks may be missing.
+// markIncomplete schedules a new scan of the state, and tells the leader that chunks may be
+// missing.
 func (m *missingChunks) markIncomplete() {
 	m.rescan()
 	m.rep.loopQueue.put(func() { m.rep.loop.reportProgressToLeader(m.rep) })

@@ -15,15 +15,15 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// randomBytes returns n bytes that repeat nothing, drawn from a seed.
+// randomBytes returns n pseudorandom bytes that are determined by seed.
 func randomBytes(seed byte, n int) []byte {
 	b := make([]byte, n)
 	rand.NewChaCha8([32]byte{seed}).Read(b) // never fails
 	return b
 }
 
-// A scrub finds what has rotted and what is missing, and both are fetched from
-// another house, although nobody has read them.
+// TestScrub_RepairsChunksFromPeers checks that a scrub finds a corrupt chunk and a missing one, and
+// that both are fetched from another house although no user has read them.
 func TestScrub_RepairsChunksFromPeers(t *testing.T) {
 	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		mustPut(t, ctx, c.Box("a"), space, "photo", randomBytes(1, 5<<20))
@@ -56,7 +56,8 @@ func TestScrub_RepairsChunksFromPeers(t *testing.T) {
 	})
 }
 
-// What no other house has is told, and owed until one has it.
+// TestScrub_ReportsChunksItCannotRepair checks that a corrupt chunk that no reachable house has is
+// reported, and counts as missing until a house that has it is reachable.
 func TestScrub_ReportsChunksItCannotRepair(t *testing.T) {
 	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		mustPut(t, ctx, c.Box("a"), space, "photo", randomBytes(1, 3<<20))
@@ -79,11 +80,12 @@ func TestScrub_ReportsChunksItCannotRepair(t *testing.T) {
 	})
 }
 
-// A scrub finds a state file that has rotted, and a second copy, and either is made good without another house.
+// TestScrub_RepairsStateAndBackupLocally checks that a scrub finds a corrupt backup copy and a
+// corrupt state file, and repairs each without another house.
 func TestScrub_RepairsStateAndBackupLocally(t *testing.T) {
 	withRepairScenario(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		b := c.Box("b")
-		time.Sleep(10 * time.Second) // it is flushed
+		time.Sleep(10 * time.Second) // lets the state be flushed to disk
 		c.Mesh.Partition([]ident.BoxID{b.Key.BoxID()})
 		for i, file := range []string{"-*.db.second", "-*.db"} {
 			time.Sleep(time.Minute)
@@ -100,7 +102,7 @@ func TestScrub_RepairsStateAndBackupLocally(t *testing.T) {
 	})
 }
 
-// hasChunkOnDisk reports whether a chunk lies on a box's disk.
+// hasChunkOnDisk reports whether a chunk's file exists on a box's disk.
 func hasChunkOnDisk(b *raftnodetest.Box, h chunk.Hash) bool {
 	f, err := b.Disk.OpenFile(filepath.Join(b.Dir(), "chunks", h.String()[:2], h.String()), os.O_RDONLY)
 	if err == nil {
@@ -109,8 +111,9 @@ func hasChunkOnDisk(b *raftnodetest.Box, h chunk.Hash) bool {
 	return err == nil
 }
 
-// A disk confirms what it has not written, and loses it with the power. The box reads again what it wrote
-// last and fetches what is bad: when the only other house burns afterwards, nothing is lost.
+// TestRestart_RefetchesChunksLostByLyingDisk has a disk acknowledge writes that it then loses in a
+// power cut. The box must verify its most recent chunks and fetch the bad ones again, so that
+// nothing is lost when the only other house is destroyed afterwards.
 func TestRestart_RefetchesChunksLostByLyingDisk(t *testing.T) {
 	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		a, b := c.Box("a"), c.Box("b")

@@ -14,38 +14,40 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// missingChunks is the chunks that one replica should have and has not. It is computed,
-// not stored: at a start, after a snapshot, and from every entry applied. A
-// replica that misses any counts as no copy, and is promoted to nothing.
+// missingChunks tracks and fetches the chunks that one replica should have but lacks. The set is
+// computed, not stored: at startup, after a snapshot, and from every applied entry. A replica that
+// lacks any chunk does not count as a copy and is not promoted.
 type missingChunks struct {
 	rep    *replica
 	wake   chan struct{}
 	broken brokenFileCache
 
 	mu             sync.Mutex
-	scanned        bool   // every content of the state has been looked at
-	scanGeneration uint64 // grows when that must be done again
+	scanned        bool   // every content in the state has been checked
+	scanGeneration uint64 // incremented when the state must be scanned again
 	queue          []missingContent
-	fetching       []missingContent // those of the queue that are being looked at
-	lastPrune      time.Time        // when prune looked last
+	fetching       []missingContent // taken from the queue and being fetched
+	lastPrune      time.Time        // when prune last read the state
 }
 
-// missingContent is one content that may lack chunks, and who had them when it was proposed.
+// missingContent is one content that may lack chunks, with the boxes that had them when it was
+// proposed.
 type missingContent struct {
 	content      manifest.Content
 	holders      []ident.BoxID
-	index        uint64 // of its entry; zero when it was found in the state
-	failedBefore bool   // it could not be had at the first try
+	index        uint64 // index of its entry; zero if it was found by scanning the state
+	failedBefore bool   // the first attempt to fetch it failed
 }
 
-// missingPruneInterval is how often the whole state is read for what cannot be had.
+// missingPruneInterval is how often the whole state is read to check whether unavailable contents
+// are still needed.
 const missingPruneInterval = 5 * time.Minute
 
 func newMissingChunks(rep *replica) *missingChunks {
 	return &missingChunks{rep: rep, wake: make(chan struct{}, 1)}
 }
 
-// enqueue notes a content that the entry at index brings.
+// enqueue queues the content that the entry at index refers to, if it may lack chunks.
 func (m *missingChunks) enqueue(index uint64, c *manifest.Content, holders []ident.BoxID) {
 	if c == nil || len(c.Chunks) == 0 || m.rep.contents.hasAllChunks(c.Chunks) && c.Depth == 0 {
 		return
@@ -60,7 +62,7 @@ func (m *missingChunks) enqueue(index uint64, c *manifest.Content, holders []ide
 	}
 }
 
-// rescan has everything looked at again.
+// rescan schedules a new scan of the whole state.
 func (m *missingChunks) rescan() {
 	m.mu.Lock()
 	m.scanned = false
@@ -77,15 +79,15 @@ func (m *missingChunks) wakeFetcher() {
 	}
 }
 
-// mayHaveMissing reports whether chunks may be missing here.
+// mayHaveMissing reports whether chunks may be missing locally.
 func (m *missingChunks) mayHaveMissing() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return !m.scanned || len(m.queue)+len(m.fetching) > 0
 }
 
-// completeTo returns up to which entry every chunk is here, at most applied; zero while
-// something is missing of which no entry is known.
+// completeTo returns the index up to which every entry's chunks are stored locally, at most
+// applied. It returns zero while a content is missing whose entry is unknown.
 func (m *missingChunks) completeTo(applied uint64) uint64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -100,7 +102,7 @@ func (m *missingChunks) completeTo(applied uint64) uint64 {
 	return applied
 }
 
-// run fetches until ctx ends. What cannot be had now is tried again later.
+// run fetches missing chunks until ctx ends. Chunks that are unavailable are retried later.
 func (m *missingChunks) run(ctx context.Context) {
 	wait := time.Duration(0)
 	for {
@@ -122,14 +124,15 @@ func (m *missingChunks) run(ctx context.Context) {
 	}
 }
 
-// schedulePrune has prune look at its next chance.
+// schedulePrune makes prune read the state at its next opportunity.
 func (m *missingChunks) schedulePrune() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.lastPrune = time.Time{}
 }
 
-// prune drops contents that were asked for in vain and have ended since: nobody may have them any more.
+// prune drops the contents that could not be fetched and that the state no longer refers to. It is
+// possible that no box has them any more.
 func (m *missingChunks) prune() {
 	unreferenced := map[manifest.Fingerprint]bool{}
 	applied := m.rep.AppliedIndex()
@@ -159,14 +162,15 @@ func (m *missingChunks) prune() {
 		return nil
 	})
 	if err != nil {
-		return // all is wanted still
+		return // keep everything in the queue
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.queue = slices.DeleteFunc(m.queue, func(o missingContent) bool { return due(o) && unreferenced[o.content.Fingerprint()] })
 }
 
-// scanIfDue goes through the whole state once if that is due.
+// scanIfDue scans the whole state for missing chunks, if a scan is due. It reports whether the scan
+// is up to date.
 func (m *missingChunks) scanIfDue() bool {
 	m.mu.Lock()
 	due, scan := !m.scanned, m.scanGeneration
@@ -194,7 +198,7 @@ func (m *missingChunks) scanIfDue() bool {
 	return m.scanned
 }
 
-// fetchAll fetches what is missing; false when something is left.
+// fetchAll fetches everything in the queue. It returns false if something is still missing.
 func (m *missingChunks) fetchAll(ctx context.Context) bool {
 	m.mu.Lock()
 	queue := m.queue
@@ -232,8 +236,9 @@ func (m *missingChunks) fetchAll(ctx context.Context) bool {
 	return len(left) == 0
 }
 
-// prefetchGroup brings the first few contents in one go, so that the lines of all holders stay
-// full between them, and returns how many it has dealt with: one at least. It is an attempt.
+// prefetchGroup fetches the first few contents in one request, so that the uplinks of all holders
+// stay busy between contents. It returns how many contents it covered, which is at least one. It is
+// best effort.
 func (m *missingChunks) prefetchGroup(ctx context.Context, queue []missingContent) (n int) {
 	var hs []chunk.Hash
 	var holders []ident.BoxID
@@ -241,22 +246,22 @@ func (m *missingChunks) prefetchGroup(ctx context.Context, queue []missingConten
 		hs, holders = append(hs, queue[n].content.Chunks...), append(holders, queue[n].holders...)
 	}
 	if r := m.rep; n > 1 {
-		_ = r.contents.fetchMissing(ctx, r.Shard, r.circle.fetchSources(r.Shard, holders), hs) // fetch says what is wrong
+		_ = r.contents.fetchMissing(ctx, r.Shard, r.circle.fetchSources(r.Shard, holders), hs) // fetchContent reports any error
 	}
 	return max(n, 1)
 }
 
-// fetchContent brings all chunks of a content here.
+// fetchContent fetches all chunks of a content.
 func (m *missingChunks) fetchContent(ctx context.Context, o missingContent) error {
 	r := m.rep
 	if o.failedBefore && r.hooks.isFreeSpaceReserved() {
 		return chunk.ErrDiskFull
 	}
-	if o.failedBefore && r.contents.lacksFreeSpaceFor(r.Shard, o.content) { // else it would cross the line again and again
+	if o.failedBefore && r.contents.lacksFreeSpaceFor(r.Shard, o.content) { // otherwise the same data would be downloaded again and again
 		return chunk.ErrDiskFull
 	}
 	from := r.circle.fetchSources(m.rep.Shard, o.holders)
-	if o.content.Depth > 0 { // first those that list the others
+	if o.content.Depth > 0 { // fetch the index chunks first
 		if err := r.contents.fetchMissing(ctx, r.Shard, from, o.content.Chunks); err != nil {
 			return err
 		}
@@ -276,7 +281,7 @@ func (m *missingChunks) fetchContent(ctx context.Context, o missingContent) erro
 	return r.contents.fetchMissing(ctx, r.Shard, from, batch)
 }
 
-// onStateReplaced is told that a snapshot took the place of a replica's state.
+// onStateReplaced is called after a snapshot has replaced the replica's state.
 func (r *replica) onStateReplaced() {
 	if r.Shard == ident.CircleShard {
 		r.hooks.onCircleChanged()

@@ -14,21 +14,23 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// What the only box of a circle misses, nobody will bring. So it need not wait to say which files are broken.
+// If the only box of a circle lacks a chunk, no other box will supply it. Such a box can therefore
+// report broken files without waiting.
 
-// brokenFileCache is what brokenFiles found last.
+// brokenFileCache caches the last result of brokenFiles.
 type brokenFileCache struct {
-	mu          sync.Mutex // guards what follows, and is held while the state is read
+	mu          sync.Mutex // guards the fields below, and is held while the state is read
 	paths       []string
 	unavailable map[manifest.Fingerprint]bool
 	applied     uint64
-	nextScan    time.Time // until then it is not read again
+	nextScan    time.Time // the state is not read again before this time
 }
 
-// brokenScanPauseFactor is how many times as long as a look at all files took the next one waits.
+// brokenScanPauseFactor is the pause after a scan of all files, as a multiple of the time that the
+// scan took.
 const brokenScanPauseFactor = 20
 
-// brokenFiles returns the paths of the files whose contents could not be had.
+// brokenFiles returns the paths of the files whose contents could not be fetched.
 func (m *missingChunks) brokenFiles(alone bool) []string {
 	b := &m.broken
 	b.mu.Lock()
@@ -46,7 +48,7 @@ func (m *missingChunks) brokenFiles(alone bool) []string {
 	if start.Before(b.nextScan) || applied == b.applied && maps.Equal(unavailable, b.unavailable) {
 		return b.paths
 	}
-	_ = m.rep.State.View(func(r kv.Reader) error { // a state that cannot be read is told of as that
+	_ = m.rep.State.View(func(r kv.Reader) error { // an unreadable state is reported separately
 		b.paths, b.unavailable, b.applied = catalog.View{Reader: r}.PathsWithContent(unavailable), unavailable, applied
 		return nil
 	})
@@ -66,15 +68,17 @@ func (m *missingChunks) unavailableContents() map[manifest.Fingerprint]bool {
 	return fingerprints
 }
 
-// rescanForBrokenFiles has a file looked for whose chunk went without a trace.
+// rescanForBrokenFiles triggers a search for broken files after a chunk has vanished without a
+// trace.
 func (s *Space) rescanForBrokenFiles() {
 	if rep := s.localReplica(); rep != nil && !rep.missing.mayHaveMissing() {
 		rep.missing.markIncomplete()
 	}
 }
 
-// countUnrepairable counts the chunks that a state here names, and that are not here. Where others may still
-// bring them, only those count that were asked for in vain.
+// countUnrepairable counts the chunks that a local state refers to and that are not stored locally.
+// If other boxes may still supply them, it counts only those in unavailable, which could not be
+// fetched.
 func (u *maintenanceRunner) countUnrepairable(ctx context.Context, unavailable map[chunk.Hash]bool) int {
 	alone, missing := u.peers.HasNoPeers(), map[chunk.Hash]bool{}
 	visit := func(h chunk.Hash) {

@@ -19,7 +19,8 @@ import (
 
 const mutantMarker = "// mutant: "
 
-// mutantSupportSource is what every package with a mistake gets.
+// mutantSupportSource is the body of the file that is added to every package with a mutant. It
+// selects the active mutant.
 const mutantSupportSource = `
 import ("os"; "sync")
 
@@ -28,7 +29,8 @@ var mistake, mistakenFor = os.Getenv("REDHEN_MISTAKE"), sync.Map{}
 func firstTime(of any) bool { _, again := mistakenFor.LoadOrStore(of, true); return !again }
 `
 
-// injectAllMutants returns the source files with all mistakes, by their paths from raftnode/.
+// injectAllMutants returns the source files with all mutants injected, keyed by their paths
+// relative to raftnode/.
 func injectAllMutants() (map[string]string, error) {
 	files, remaining := map[string]string{}, map[string]mutant{}
 	for _, m := range mutants {
@@ -53,7 +55,8 @@ func injectAllMutants() (map[string]string, error) {
 	return files, err
 }
 
-// injectLastMutant plants the last mistake that a source marks, and takes it out of left.
+// injectLastMutant injects the mutant of the last marker in text and deletes that mutant from
+// remaining. It returns the new text and the name of the file's package.
 func injectLastMutant(path, text string, remaining map[string]mutant) (_, pkg string, _ error) {
 	at := strings.LastIndex(text, mutantMarker)
 	name, _, _ := strings.Cut(text[at+len(mutantMarker):], "\n")

@@ -19,15 +19,18 @@ import (
 	"redhen/raftnode/raftnodetest/seeded"
 )
 
-// mutant is one mistake that somebody could make. It belongs to the statement below the comment "mutant: NAME", wherever
-// that stands. It is planted into a copy of the source, which the compiler takes instead (go build -overlay): the
-// program itself has no switch for it. All are planted at once and sleep; REDHEN_MISTAKE wakes one.
+// mutant is one deliberate bug for mutation testing. It applies to the statement below the comment
+// "mutant: NAME", wherever that comment is.
+//
+// Mutants are injected into a copy of the source that the compiler uses instead of the original (go
+// build -overlay), so the real program has no switch for them. All mutants are compiled in at once
+// and are inactive. The environment variable REDHEN_MISTAKE activates one of them.
 type mutant struct {
 	name        string
-	mutation    string // skip, always, or code that runs before the statement
-	failingTest string // the test that has to fail: of one of the random stories, seed after seed
-	testPackage string // the package of that test, from raftnode/; empty: this one
-	isQuick     bool   // caught within seconds: .ci/run tries it, not only the night job
+	mutation    string // skipStatement, forceCondition, or code to run before the statement
+	failingTest string // the test that must fail; a random scenario is tried seed by seed
+	testPackage string // relative to raftnode/; empty means this package
+	isQuick     bool   // caught within seconds, so .ci/run tries it as well as the night job
 }
 
 const (
@@ -153,14 +156,15 @@ var mutants = []mutant{
 
 var mutantFlag = flag.String("mutant", "", "the name of the only mutant that TestMutants tries")
 
-// TestMutantsFit guards that every mistake can still be planted.
+// TestMutantsFit checks that every mutant can still be injected into the source.
 func TestMutantsFit(t *testing.T) {
 	if _, err := injectAllMutants(); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// buildMutants compiles a package's tests with all mistakes planted.
+// buildMutants compiles the tests of a package with all mutants injected and returns the path of
+// the binary.
 func buildMutants(t *testing.T, pkg string) (binary string) {
 	t.Helper()
 	files, err := injectAllMutants()
@@ -168,7 +172,7 @@ func buildMutants(t *testing.T, pkg string) (binary string) {
 		t.Fatal(err)
 	}
 	tags, sources := "long", map[string]string{}
-	if pkg == "" { // the random stories are here: the same seed catches a mistake every time
+	if pkg == "" { // the random scenarios are here; make each seed deterministic
 		if sources, err = seeded.RuntimePatches(); err != nil {
 			t.Fatal(err)
 		}
@@ -194,8 +198,8 @@ func buildMutants(t *testing.T, pkg string) (binary string) {
 	return binary
 }
 
-// TestMutants guards that the checkers bite: each mistake makes its test fail, within
-// a number of seeds that is printed. One that wakes no mistake is no mutant: it passes.
+// TestMutants checks that the tests detect bugs. Each mutant must make its test fail, and the seed
+// that caught it is printed. As a control, the binary must pass when no mutant is active.
 func TestMutants(t *testing.T) {
 	seeds := cmp.Or(*seedsFlag, 200)
 	binaries := map[string]string{"": buildMutants(t, "")}
@@ -228,7 +232,8 @@ func TestMutants(t *testing.T) {
 	}
 }
 
-// runMutant runs a mutant's test until it fails.
+// runMutant runs a mutant's test with that mutant active, stopping at the first failure. It returns
+// the test's output.
 func runMutant(t *testing.T, binary string, m mutant, seeds uint64) (string, error) {
 	ctx, end := context.WithTimeout(t.Context(), 20*time.Minute)
 	defer end()
@@ -241,7 +246,8 @@ func runMutant(t *testing.T, binary string, m mutant, seeds uint64) (string, err
 	return string(out), err
 }
 
-// parseFailure finds the seed that failed, the last one begun, and what it failed by.
+// parseFailure extracts the failing seed, which is the last one started, and the first failure
+// message from the output of a test.
 func parseFailure(out string) (seed, why string) {
 	lines := strings.Split(out, "\n")
 	seed, why = "-", "see its output"

@@ -1,12 +1,35 @@
-// Package raftnode is what the boxes of a circle agree on and keep. One Node per
-// box drives the raft group of every shard the box holds, takes writes, sends their
-// chunks before their names, and answers reads from the nearest replica.
+// Package raftnode replicates the data of a circle across its boxes with Raft. Each box runs one
+// [Node]. The Node drives the Raft group of every shard that the box holds, accepts writes,
+// replicates a file's chunks before it commits the file's name, and answers reads from the nearest
+// replica.
 //
-// One goroutine, Run's loop, owns all raft groups. Everything else hands it work
-// by mail: the raft log when a batch is on disk, appliers when entries are in the
-// state, the network when a frame arrives. The loop never waits for any of them.
+// A single goroutine, the Raft loop in [Node.Run], owns all Raft groups. Everything else hands it
+// work through a queue: the Raft log when a batch is on disk, a replica's applier goroutine when
+// entries have been applied to the state, and the network when a frame arrives. The loop never
+// waits for any of them.
 //
-// WORDS.md has the words, and DESIGN.md says where things are.
+// # Terms
+//
+//   - A shard is one Raft group with its data, and a replica is one box's copy of a shard. A box
+//     that has a replica is a holder. The replica's state is the result of applying the log.
+//   - A space is a tree of files, stored as one shard. Its state is a catalog. File contents are
+//     split into chunks, which are transferred outside Raft. A lease keeps a chunk that no entry
+//     refers to yet.
+//   - The circle shard holds the circle state: users, spaces, placements, and the roster, which is
+//     the signed list of the circle's boxes.
+//   - A placement says where a shard's replicas should be. The membership says where they are.
+//   - The outbox holds the writes that this box has accepted and whose result is not known yet. The
+//     journal stores them on disk, and the overlay shows them to local readers. The incarnation is
+//     the part of a write's ID that changes at each startup and in each era.
+//   - An era is a period of a shard's history. A new era begins when most voters are lost, for the
+//     circle shard by a takeover. A branch is a state whose history was not continued. It is kept
+//     until its data has been merged back.
+//   - A replica vouches for one that has lost its log by telling it where it can safely continue.
+//     To salvage is to recover the readable part of a corrupt file, and a scrub verifies all stored
+//     data.
+//   - The format level says which stored and sent formats all boxes of the circle can read.
+//
+// WORDS.md defines further terms, and DESIGN.md describes the structure of the package.
 package raftnode
 
 import (
@@ -23,12 +46,13 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// Node is one box's part in all its shards. Its exported methods are safe for
-// concurrent use; they work between Open and the end of Run.
+// Node is one box's participant in all of its shards. Its exported methods are safe for concurrent
+// use. They may be called from [Open] until [Node.Run] returns.
 type Node struct {
 	*nodeCore
 
-	// The parts, from the lowest to the highest. Each names those that it needs, and none knows the Node.
+	// The components, from the lowest layer to the highest. Each has fields for the components that
+	// it needs, and none refers to the Node.
 	loop             *raftLoop
 	proposer         *entryProposer
 	eventLog         *eventLogger
@@ -49,7 +73,7 @@ type Node struct {
 	reconciler       *replicaReconciler
 }
 
-// Open reads what the box has on disk. Nothing moves before Run.
+// Open loads the box's data from disk. Nothing runs until [Node.Run] is called.
 func Open(cfg Config) (*Node, error) {
 	n, err := newNode(cfg)
 	if err != nil {
@@ -67,7 +91,7 @@ func Open(cfg Config) (*Node, error) {
 	return n, nil
 }
 
-// newNode returns a Node that has not looked at its disk.
+// newNode returns a Node that has not read its disk yet.
 func newNode(cfg Config) (*Node, error) {
 	b, err := newNodeCore(cfg)
 	if err != nil {
@@ -94,7 +118,7 @@ func newNode(cfg Config) (*Node, error) {
 	return n, nil
 }
 
-// wireComponents lays every way from a part to one above it.
+// wireComponents sets up every call from a component to a higher-level one.
 func (n *Node) wireComponents() {
 	n.spaces.reclaimer = n.reclaimer
 	n.planner.evictions = n.evictions
@@ -121,7 +145,7 @@ func (n *Node) wireComponents() {
 	}
 }
 
-// openAll opens the replicas and the journals found on disk.
+// openAll opens the replicas, journals and branches found on disk.
 func (n *Node) openAll() error {
 	return replicadir.RunSteps([]func() error{
 		func() error { return vfs.OS{}.MkdirAll(n.replicaDir.Dir) },
@@ -136,7 +160,7 @@ func (n *Node) openAll() error {
 	})
 }
 
-// registerServices registers what this box answers.
+// registerServices registers the frame handler and the RPC services of this box.
 func (n *Node) registerServices() {
 	n.cfg.Net.Receive(n.loop.receive)
 	peer.Serve(n.rpc, servicePropose, n.proposer.serve)
@@ -152,8 +176,8 @@ func (n *Node) registerServices() {
 	peer.ServeList(n.rpc, servicePurgeEstimate, n.spaces.servePurgeEstimate)
 }
 
-// Run drives everything until ctx ends, then hands leadership away and closes
-// what Open opened. It returns the reason when it ends by itself.
+// Run runs the Node until ctx ends. It then transfers leadership to other boxes and closes what
+// [Open] opened. If the Node stops by itself, Run returns the reason.
 func (n *Node) Run(ctx context.Context) error {
 	close(n.started)
 	defer n.close()
@@ -161,7 +185,7 @@ func (n *Node) Run(ctx context.Context) error {
 	defer n.abortStateScans()
 	defer n.cancelLifetime()
 	reps := n.replicas.all()
-	n.spaces.resumePendingWrites() // before a replica that is healed adds writes, which it sends itself
+	n.spaces.resumePendingWrites() // before a repaired replica adds writes, which it sends itself
 	for _, rep := range reps {
 		if err := n.lifecycle.start(rep); err != nil {
 			return err
@@ -186,7 +210,7 @@ func (n *Node) Run(ctx context.Context) error {
 	return n.loop.run(ctx)
 }
 
-// Close closes a Node whose Run was never called; after Run it does nothing.
+// Close closes a Node whose Run method was never called. After Run it does nothing.
 func (n *Node) Close() {
 	select {
 	case <-n.started:
@@ -197,7 +221,7 @@ func (n *Node) Close() {
 	}
 }
 
-// abortStateScans keeps whatever reads a whole state from holding up the stop.
+// abortStateScans aborts the scans of whole states, so that they do not delay the shutdown.
 func (n *Node) abortStateScans() {
 	for _, rep := range n.replicas.all() {
 		rep.State.AbortLongScans()
@@ -207,7 +231,7 @@ func (n *Node) abortStateScans() {
 	}
 }
 
-// close ends what Open opened. No task runs any more.
+// close closes what [Open] opened. No task may be running.
 func (n *Node) close() {
 	for _, rep := range n.replicas.all() {
 		if err := rep.State.Close(); err != nil {

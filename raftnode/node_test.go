@@ -21,6 +21,7 @@ import (
 	"redhen/raftnode/raftnodetest/seeded"
 )
 
+// testLogger returns a debug logger if REDHEN_TEST_LOG is set, and nil otherwise.
 func testLogger() *slog.Logger {
 	if os.Getenv("REDHEN_TEST_LOG") == "" {
 		return nil
@@ -28,7 +29,7 @@ func testLogger() *slog.Logger {
 	return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 }
 
-// withCircle runs a test in simulated time with boxes of the given names, one house each.
+// withCircle runs fn in simulated time in a circle of the named boxes, each in its own house.
 func withCircle(t *testing.T, names []string, fn func(t *testing.T, ctx context.Context, c *raftnodetest.Circle)) {
 	withCircleConfig(t, raftnodetest.Config{}, names, fn)
 }
@@ -51,7 +52,7 @@ func withCircleConfig(t *testing.T, cfg raftnodetest.Config, names []string, fn 
 	})
 }
 
-// createSpace makes a space and waits until every box that should vote does.
+// createSpace creates the space "files" and waits until it has the given number of voters.
 func createSpace(t *testing.T, ctx context.Context, c *raftnodetest.Circle, voters int) ident.ShardID {
 	t.Helper()
 	space, err := c.AllBoxes()[0].CreateSpace(ctx, "files")
@@ -89,9 +90,12 @@ func waitForVoterCount(t *testing.T, ctx context.Context, c *raftnodetest.Circle
 	})
 }
 
-// waitUntilAllVote waits until each of these boxes knows that all of them vote, that nobody else
-// does (none that burnt), and that no others are needed. Of one voter that becomes several the first alone
-// decides that: one that is cut off at that moment leaves behind who does not know that he votes.
+// waitUntilAllVote waits until each of the boxes knows that exactly these boxes are the shard's
+// voters and that no joint configuration is in effect. In particular, no destroyed box is still a
+// voter.
+//
+// When a single voter becomes several, the first voter commits that change alone. If it were
+// partitioned at that moment, it would leave behind boxes that do not know that they are voters.
 func waitUntilAllVote(t *testing.T, ctx context.Context, boxes []*raftnodetest.Box, shard ident.ShardID) {
 	t.Helper()
 	all := map[ident.BoxID]bool{}
@@ -105,8 +109,8 @@ func waitUntilAllVote(t *testing.T, ctx context.Context, boxes []*raftnodetest.B
 	})
 }
 
-// knownVoters are the boxes that vote as far as a box knows; none when it cannot tell. One that has
-// a new number, and still the members of before, does not vote under that.
+// knownVoters returns the voters of a shard according to box b, or nil if b is unavailable. If b
+// has a new replica ID but still the old membership, b itself is not counted.
 func knownVoters(ctx context.Context, b *raftnodetest.Box, shard ident.ShardID) map[ident.BoxID]bool {
 	n, err := b.RunningNode()
 	if err != nil {
@@ -127,6 +131,7 @@ func knownVoters(ctx context.Context, b *raftnodetest.Box, shard ident.ShardID) 
 	return voters
 }
 
+// waitUntil polls ok until it returns true. It fails the test after two minutes or when ctx ends.
 func waitUntil(t *testing.T, ctx context.Context, what string, ok func() bool) {
 	t.Helper()
 	end := time.Now().Add(2 * time.Minute)
@@ -134,10 +139,11 @@ func waitUntil(t *testing.T, ctx context.Context, what string, ok func() bool) {
 		if time.Now().After(end) || ctx.Err() != nil {
 			t.Fatalf("not in time: %s", what)
 		}
-		time.Sleep(200 * time.Millisecond) // simulated
+		time.Sleep(200 * time.Millisecond) // simulated time
 	}
 }
 
+// mustPut writes a file at a box and returns the number of houses in which the write is durable.
 func mustPut(t *testing.T, ctx context.Context, b *raftnodetest.Box, space ident.ShardID, name string, data []byte) int {
 	t.Helper()
 	out, copies, err := b.Put(ctx, space, name, data)
@@ -150,6 +156,7 @@ func mustPut(t *testing.T, ctx context.Context, b *raftnodetest.Box, space ident
 	return copies
 }
 
+// mustGet waits until a file is readable at a box and then checks its content.
 func mustGet(t *testing.T, ctx context.Context, b *raftnodetest.Box, space ident.ShardID, name string, want []byte) {
 	t.Helper()
 	var got []byte
@@ -237,7 +244,8 @@ func TestCircle_ReplacesDestroyedHouse(t *testing.T) {
 	})
 }
 
-// isCompleteVoter reports whether the leader of a shard says that a box has every entry and chunk.
+// isCompleteVoter reports whether the shard's leader lists the box as a voter that has every entry
+// and chunk.
 func isCompleteVoter(t *testing.T, ctx context.Context, c *raftnodetest.Circle, shard ident.ShardID, box *raftnodetest.Box) bool {
 	t.Helper()
 	for _, b := range c.AllBoxes() {

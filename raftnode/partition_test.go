@@ -10,8 +10,9 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// A file is answered as kept in two houses, and the one that said so burns before the other has heard that it
-// was decided. It is to be read there all the same, before anybody gives the burnt house up and after.
+// TestPartition_DurableWriteIsReadableAtLastHouse has the leader acknowledge a file as durable in
+// two houses. The leader is then destroyed before the follower learns of the commit. The file must
+// be readable at the follower both before and after the follower takes over.
 func TestPartition_DurableWriteIsReadableAtLastHouse(t *testing.T) {
 	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
@@ -22,7 +23,7 @@ func TestPartition_DurableWriteIsReadableAtLastHouse(t *testing.T) {
 			if other == leader {
 				continue
 			}
-			time.AfterFunc(75*time.Millisecond, func() { // its word is on the way back
+			time.AfterFunc(75*time.Millisecond, func() { // the follower's reply is already in flight
 				c.Mesh.CutLink(leader.Key.BoxID(), other.Key.BoxID())
 			})
 			if copies := mustPut(t, ctx, leader, space, "last", []byte("kept in two houses")); copies != 2 {
@@ -42,8 +43,9 @@ func TestPartition_DurableWriteIsReadableAtLastHouse(t *testing.T) {
 	})
 }
 
-// A file that a house has seen is there at once when its box starts again without any other in reach: of what it
-// applied last only its log knows.
+// TestPartition_VisibleFileSurvivesPowerCut checks that a file that a box has shown is visible
+// immediately after the box restarts with no peer reachable. The entries that the box applied last
+// are stored only in its Raft log.
 func TestPartition_VisibleFileSurvivesPowerCut(t *testing.T) {
 	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)

@@ -12,16 +12,18 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// placementPlanner decides where replicas should be, while this box leads the circle's shard. The rules are package placement's.
+// placementPlanner decides where replicas should be, while this box leads the circle shard. Package
+// placement has the rules.
 type placementPlanner struct {
 	*nodeCore
 	proposer    *entryProposer
-	evictions   *evictionManager // above it: it asks all boxes
+	evictions   *evictionManager // a higher-level component, because it queries all boxes
 	rebalancing rebalanceSchedule
 }
 
-// run plans while this box leads the circle shard: at the circle's news, but not at the news that its own plan was
-// refused; and every few seconds while anything stirs or is open.
+// run plans while this box leads the circle shard. It plans at every change of the circle state,
+// except for the change that rejected its own plan. It also plans every few seconds while there is
+// activity or unfinished work.
 func (pl *placementPlanner) run(ctx context.Context) {
 	var activity <-chan struct{}
 	for circleChanged := pl.circle.CircleChanged(); pl.activity.wait(ctx, planInterval, activity, circleChanged); {
@@ -36,10 +38,11 @@ func (pl *placementPlanner) run(ctx context.Context) {
 	}
 }
 
-// planIfLeader plans once, if this box leads. open: it waits for something of which nobody tells, such as what other boxes hold.
+// planIfLeader plans once, if this box is the leader. pending is true if the plan waits for
+// something that sends no notification, such as what other boxes hold.
 func (pl *placementPlanner) planIfLeader(ctx context.Context) (pending bool, err error) {
 	if rep := pl.replicas.get(ident.CircleShard); rep == nil || !rep.isLeader() {
-		return false, nil // a new leader applies an entry
+		return false, nil // a new leader applies an entry, which triggers planning
 	}
 	attemptCtx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
@@ -51,7 +54,7 @@ func (pl *placementPlanner) planIfLeader(ctx context.Context) (pending bool, err
 	return pending || splitPending, err
 }
 
-// plan has the leader of the circle shard decide where replicas should be.
+// plan computes the placements and proposes the changes. It runs on the leader of the circle shard.
 func (pl *placementPlanner) plan(ctx context.Context) (pending bool, _ error) {
 	var boxes []placement.Box
 	var spaces []placement.Space
@@ -92,9 +95,10 @@ func (pl *placementPlanner) plan(ctx context.Context) (pending bool, _ error) {
 	return pending || len(changes) > 0, refused
 }
 
-// reassignClashingIDs has the circle give new numbers to those replicas of a placement whose numbers the membership has at other
-// boxes: two sides of the circle that had parted gave them out, and the shard went on with the one that gave way. Only the
-// shard's leader can tell, which asks again with each beat.
+// reassignClashingIDs makes the circle assign new IDs to those replicas of a placement whose IDs
+// the membership has at other boxes. That happens if two sides of a split circle both assigned the
+// ID, and the shard continued with the side that gave way. Only the shard's leader can detect it,
+// and it calls this method again at every heartbeat.
 func (pl *placementPlanner) reassignClashingIDs(shard ident.ShardID, p circlestate.Placement, m confstate.Membership) {
 	set := circlestate.SetPlacement{Shard: shard, IfVersion: p.Version, Replicas: slices.Clone(p.Replicas), NextReplicaID: p.NextReplicaID}
 	for id := range m.BoxByReplica {
@@ -115,7 +119,7 @@ func (pl *placementPlanner) reassignClashingIDs(shard ident.ShardID, p circlesta
 	})
 }
 
-// InitialReplicas is Node.InitialReplicas.
+// InitialReplicas implements [Node.InitialReplicas].
 func (pl *placementPlanner) InitialReplicas(space ident.ShardID, owner ident.AccountID, copies int) ([]placement.Replica, error) {
 	var first []placement.Replica
 	err := pl.circle.ViewCircleState(func(v circlestate.View) error {
@@ -131,8 +135,8 @@ func (pl *placementPlanner) InitialReplicas(space ident.ShardID, owner ident.Acc
 	return first, err
 }
 
-// excludeOfflineBoxes keeps a new space from beginning at a box that is away, while
-// another one is there. The plan brings it there later.
+// excludeOfflineBoxes keeps a new space from starting on an offline box while another box is
+// online. A later plan adds the offline box.
 func (pl *placementPlanner) excludeOfflineBoxes(boxes []placement.Box) {
 	for i := range boxes {
 		if !pl.peers.IsOnline(boxes[i].ID) {

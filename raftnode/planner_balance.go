@@ -13,18 +13,19 @@ import (
 const (
 	// rebalanceDelay is how long the load must have been uneven before the first move.
 	rebalanceDelay = 2 * time.Minute
-	// rebalanceCheckInterval is the least time between two looks at whether the next move may begin.
+	// rebalanceCheckInterval is the minimum time between two checks whether the next move may
+	// begin.
 	rebalanceCheckInterval = 10 * time.Second
 )
 
-// rebalanceSchedule paces the moves that spread the load. It belongs to the planner's goroutine.
+// rebalanceSchedule paces the moves that spread the load. It is owned by the planner's goroutine.
 type rebalanceSchedule struct {
-	nextCheck   time.Time // no look before then; zero while the load is even
-	moveStarted time.Time // when the move began that is under way; else zero
+	nextCheck   time.Time // no check before this time; zero while the load is even
+	moveStarted time.Time // when the current move began; zero if there is none
 }
 
 // rebalance returns the next move, once all boxes answer and every copy is complete where it should
-// be. So copies move one at a time. After a move it rests for as long as the move took.
+// be. Copies therefore move one at a time. After a move, it pauses for as long as the move took.
 func (pl *placementPlanner) rebalance(ctx context.Context, boxes []placement.Box, spaces []placement.Space) []placement.Change {
 	b := &pl.rebalancing
 	move, uneven := placement.Rebalance(boxes, spaces)
@@ -56,7 +57,7 @@ func (pl *placementPlanner) rebalance(ctx context.Context, boxes []placement.Box
 
 // canRebalance reports whether sizes are known, and no split, merge or removal is being decided.
 func (pl *placementPlanner) canRebalance() (may bool) {
-	_ = pl.circle.ViewCircleState(func(v circlestate.View) error { // the planner has just read it
+	_ = pl.circle.ViewCircleState(func(v circlestate.View) error { // the planner has just read the circle state
 		e, _ := v.PendingMerge()
 		may = v.Level() >= 2 && len(v.Petitions()) == 0 && !e.IsActive()
 		return nil

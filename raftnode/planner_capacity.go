@@ -6,8 +6,9 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// addCapacities gives a plan the sizes of spaces and the room of boxes, as far as they were told. Below level 2 none is,
-// and nothing moves for room.
+// addCapacities adds the sizes of the spaces and the capacities of the boxes to the planner's
+// input, as far as they have been reported. Below format level 2 nothing is reported, and no
+// replica moves because of capacity.
 func (pl *placementPlanner) addCapacities(v circlestate.View, boxes []placement.Box, spaces []placement.Space) {
 	capacities := pl.watermarks.BoxCapacities(pl.cfg.Box)
 	for i := range boxes {
@@ -32,9 +33,9 @@ func (pl *placementPlanner) addSpaceSizes(spaces []placement.Space) {
 	}
 }
 
-// CapacityShortfalls is Node.CapacityShortfalls.
+// CapacityShortfalls implements [Node.CapacityShortfalls].
 func (pl *placementPlanner) CapacityShortfalls() (list []placement.CapacityShortage) {
-	_ = pl.circle.ViewCircleState(func(v circlestate.View) error { // without a circle nothing lacks
+	_ = pl.circle.ViewCircleState(func(v circlestate.View) error { // without a circle, there are no shortfalls
 		if v.Roster() != nil && v.StoredLevel() >= 2 {
 			boxes, spaces := planInput(v, map[ident.ShardID]uint64{})
 			pl.addCapacities(v, boxes, spaces)

@@ -10,11 +10,14 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// Boxes that part are shut out at once, so those that stay must be able to decide without them before. A parting that
-// has its signatures waits for that: the plan takes their votes in the circle's shard, and the leader makes the change
-// when the membership has followed. They keep their copies of spaces, which go on at both sides.
+// In a circle split, the leaving boxes are shut out immediately, so the remaining boxes must
+// already be able to commit without them. A split that has all its signatures waits for that. The
+// plan takes the leaving boxes' votes in the circle shard, and the leader commits the roster change
+// once the membership has followed. The leaving boxes keep their copies of spaces, which continue
+// on both sides.
 
-// demoteSplittingBoxes returns a plan in which boxes that are about to part have no vote in the circle's shard.
+// demoteSplittingBoxes returns a plan in which the boxes that are about to split off have no vote
+// in the circle shard.
 func demoteSplittingBoxes(v circlestate.View, boxes []placement.Box, spaces []placement.Space, plan []placement.Change) []placement.Change {
 	splits := v.PendingDepartures()
 	if len(splits) == 0 {
@@ -29,15 +32,17 @@ func demoteSplittingBoxes(v circlestate.View, boxes []placement.Box, spaces []pl
 	return append(placement.Plan(boxes, circle), rest...)
 }
 
+// isShutOutBy reports whether a roster change shuts the box out.
 func isShutOutBy(change roster.Change, box ident.BoxID) bool {
 	if theft, err := change.RemoveBody(); err == nil {
 		return theft.Box == box
 	}
-	body, _ := change.SplitBody() // the directory has gathered it
+	body, _ := change.SplitBody() // the circle state has already accepted this change
 	return slices.ContainsFunc(body.Boxes, func(l roster.BoxRevision) bool { return l.Box == box })
 }
 
-// commitPendingSplit makes the first parting that waits, if the boxes that stay, and are heard, decide without those that go.
+// commitPendingSplit commits the first pending split, if the remaining boxes that are online form a
+// majority without the leaving ones.
 func (pl *placementPlanner) commitPendingSplit(ctx context.Context) (pending bool, _ error) {
 	var splits []roster.Change
 	err := pl.circle.ViewCircleState(func(v circlestate.View) error {

@@ -30,10 +30,11 @@ import (
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
-// TestPowerCuts records every write and flush of a real box under load, with strace, bbolt
-// and single files included. Then it cuts the power at many points of the record: of what
-// was not flushed by then, any subset of sectors and names is on the disk (vfstest). From
-// each a box starts by itself, alone, and has every file that somebody was told is kept.
+// TestPowerCuts uses strace to record every write and sync of a real box under load, including
+// those of bbolt and of small state files. It then simulates a power cut at many points of the
+// recording. After a cut, any subset of the unsynced sectors and directory entries is on the disk
+// (see package vfstest). From each such disk the box must start with no help and no peers, and must
+// have every file that it acknowledged.
 func TestPowerCuts(t *testing.T) {
 	testtier.RequireTool(t, "strace")
 	cuts := 20
@@ -47,7 +48,7 @@ func TestPowerCuts(t *testing.T) {
 	cutPoints := map[int]bool{len(ops): true}
 	begin := slices.IndexFunc(ops, isAckWrite)
 	takeoverStart := begin + slices.IndexFunc(ops[begin:], func(o diskOp) bool { return isAckWrite(o) && string(o.data) == "299\n" })
-	for len(cutPoints) < cuts { // half of them while the house that is left goes on alone
+	for len(cutPoints) < cuts { // half of the cuts fall during or after the takeover
 		from := []int{begin, takeoverStart}[len(cutPoints)%2]
 		cutPoints[from+rng.IntN(len(ops)-from)] = true
 	}
@@ -73,24 +74,25 @@ func TestPowerCuts(t *testing.T) {
 	t.Logf("%d power cuts in %d writes and %d flushes; %d files were kept by the end, and all are there", len(cutPoints), writes, syncs, len(r.ackedFiles))
 }
 
-// isAckWrite reports whether somebody was told that a file is kept.
+// isAckWrite reports whether an operation is the workload's record that a file was acknowledged.
 func isAckWrite(o diskOp) bool {
 	return o.kind == "write" && len(o.data) > 0 && len(o.data) < 5 && o.data[len(o.data)-1] == '\n'
 }
 
-// diskOp is one recorded call.
+// diskOp is one recorded system call.
 type diskOp struct {
 	kind          string // open, close, write, sync, truncate, rename, remove, mkdir, ack
 	fd            int
 	path, newPath string
 	openFlags     int
-	offset        int64 // -1: where the file stands
+	offset        int64 // -1 means the current file position
 	data          []byte
 }
 
-const workloadDirEnv = "REDHEN_LOADED_BOX" // the folder of TestPowerCutWorkload
+const workloadDirEnv = "REDHEN_LOADED_BOX" // names the directory of TestPowerCutWorkload
 
-// recordWorkload runs TestPowerCutWorkload in a process of its own and returns what it did to its disk.
+// recordWorkload runs [TestPowerCutWorkload] in a subprocess under strace and returns its disk
+// operations.
 func recordWorkload(t *testing.T, dir string) []diskOp {
 	t.Helper()
 	trace := filepath.Join(dir, "trace")
@@ -115,8 +117,9 @@ func recordWorkload(t *testing.T, dir string) []diskOp {
 	return ops
 }
 
-// TestPowerCutWorkload is the process that record watches: box a, under load, beside box b, of
-// which it is cut off in the middle. It says what is kept by writes to a file.
+// TestPowerCutWorkload is the process that [recordWorkload] traces. It writes files at box a, and
+// partitions a from box b partway through. It records each acknowledged file with a write to the
+// file "acks".
 func TestPowerCutWorkload(t *testing.T) {
 	dir := os.Getenv(workloadDirEnv)
 	if dir == "" {
@@ -158,7 +161,7 @@ func TestPowerCutWorkload(t *testing.T) {
 	load(150, 220)
 	c.Mesh.Heal()
 	load(220, 260)
-	time.Sleep(4 * time.Second) // the state is flushed, the log is cut
+	time.Sleep(4 * time.Second) // lets the state be flushed and the log be compacted
 	load(260, 300)
 	b := c.Box("b")
 	b.Stop()
@@ -179,7 +182,7 @@ func takeOverAndLead(t *testing.T, ctx context.Context, a *raftnodetest.Box, spa
 	waitUntil(t, ctx, "a decides alone", func() bool { return shardStatusAt(t, ctx, a, space).IsLeader })
 }
 
-// markLogsLost has a box that is down find the note that its raft log was lost.
+// markLogsLost creates the marker files that tell a stopped box that its Raft log was lost.
 func markLogsLost(t *testing.T, b *raftnodetest.Box) {
 	states, err := filepath.Glob(filepath.Join(b.Dir(), "shards", "*.db"))
 	if err != nil || len(states) != 2 {
@@ -192,7 +195,8 @@ func markLogsLost(t *testing.T, b *raftnodetest.Box) {
 	}
 }
 
-// workloadContent is the content of a file of the load: one in ten has a chunk of its own.
+// workloadContent returns the content of the workload's file i. One file in ten is large enough to
+// have its own chunk.
 func workloadContent(i int) []byte {
 	if i%10 == 3 {
 		return randomBytes(byte(i), 30_000)
@@ -200,12 +204,12 @@ func workloadContent(i int) []byte {
 	return fmt.Appendf(nil, "<%d>", i)
 }
 
-// parseStrace parses what strace wrote, and keeps what was done below dir/a. A call that
-// others interrupted counts from where it began, a flush from where it ended.
+// parseStrace parses the output of strace into disk operations. A call that other threads
+// interrupted is placed where it began, except that a sync or an open is placed where it ended.
 func parseStrace(f *os.File) ([]diskOp, error) {
 	var ops []diskOp
-	begun := map[string]string{} // by thread
-	at := map[string]int{}       // place of a begun call
+	begun := map[string]string{} // the unfinished call of each thread
+	at := map[string]int{}       // the index of that call in ops
 	lines := bufio.NewScanner(f)
 	lines.Buffer(nil, 64<<20)
 	for lines.Scan() {
@@ -236,7 +240,8 @@ func parseStrace(f *os.File) ([]diskOp, error) {
 
 var errUnknownSyscall = errors.New("a call that the replay does not know")
 
-// parseSyscall reads "name(args) = result"; a call that failed is none.
+// parseSyscall parses a line of the form "name(args) = result". It returns the zero operation for a
+// call that failed.
 func parseSyscall(call string) (diskOp, error) {
 	name, rest, ok := strings.Cut(call, "(")
 	i := strings.LastIndex(rest, ") ")
@@ -274,7 +279,7 @@ func parseSyscall(call string) (diskOp, error) {
 	return diskOp{}, errUnknownSyscall
 }
 
-// decodeStraceString reads a string of strace -xx.
+// decodeStraceString decodes a string in the hexadecimal form that strace -xx prints.
 func decodeStraceString(s string) string {
 	s = strings.Trim(s, `"`)
 	b := make([]byte, 0, len(s)/4)
@@ -297,15 +302,15 @@ func parseOpenFlags(s string) (flag int) {
 	return flag
 }
 
-// diskReplayer does to a simulated disk what was recorded.
+// diskReplayer applies recorded operations to a simulated disk.
 type diskReplayer struct {
 	disk       *vfstest.Disk
-	dir        string // what is below it is replayed
+	dir        string // only paths under this directory are replayed
 	openFiles  map[int]*tracedFile
-	ackedFiles []int // files that somebody was told are kept
+	ackedFiles []int // the files acknowledged so far
 }
 
-// tracedFile is an open file, or a folder (no file).
+// tracedFile is an open file descriptor of the recording. For a directory, file is nil.
 type tracedFile struct {
 	path   string
 	file   vfs.File
@@ -325,7 +330,7 @@ func (r *diskReplayer) applyOp(o diskOp) error {
 			return nil
 		}
 		file, err := r.disk.OpenFile(o.path, o.openFlags)
-		if err != nil { // a folder
+		if err != nil { // a directory
 			file = nil
 		}
 		r.openFiles[o.fd] = &tracedFile{path: o.path, file: file}
@@ -379,7 +384,8 @@ func (r *diskReplayer) applyWrite(f *tracedFile, o diskOp) error {
 	return err
 }
 
-// checkPowerCut starts a box from what a power cut leaves here.
+// checkPowerCut simulates a power cut at the current point of the replay and starts a box from the
+// resulting disk.
 func (r *diskReplayer) checkPowerCut(t *testing.T, seed uint64) {
 	t.Run(fmt.Sprint("at-", seed), func(t *testing.T) {
 		left := r.disk.Clone(seed)
@@ -403,9 +409,9 @@ func (r *diskReplayer) checkPowerCut(t *testing.T, seed uint64) {
 	})
 }
 
-// checkAckedFiles looks for every file that was kept.
+// checkAckedFiles checks that the box has every file that was acknowledged.
 func (r *diskReplayer) checkAckedFiles(t *testing.T, a *raftnodetest.Box) {
-	waitUntil(t, t.Context(), "nothing is wrong", func() bool { // whose log was lost is healed first
+	waitUntil(t, t.Context(), "nothing is wrong", func() bool { // a replica that lost its log is repaired first
 		st, err := a.Node.Status(t.Context())
 		return err == nil && !slices.ContainsFunc(st.Shards, func(sh raftnode.ShardStatus) bool { return sh.FailureReason != "" || sh.HousekeepingError != "" })
 	})
@@ -414,7 +420,7 @@ func (r *diskReplayer) checkAckedFiles(t *testing.T, a *raftnodetest.Box) {
 	}
 }
 
-// copyToRealDisk copies a folder of a simulated disk to a real one.
+// copyToRealDisk recursively copies a directory of a simulated disk to the real file system.
 func copyToRealDisk(d *vfstest.Disk, from, to string) error {
 	if err := os.MkdirAll(to, 0o700); err != nil {
 		return err
@@ -431,7 +437,7 @@ func copyToRealDisk(d *vfstest.Disk, from, to string) error {
 		}
 		size, _ := f.Size()
 		b := make([]byte, size)
-		_, _ = f.ReadAt(b, 0) // what it lacks shows
+		_, _ = f.ReadAt(b, 0) // a short read fails the later checks
 		err = errors.Join(err, f.Close(), os.WriteFile(filepath.Join(to, name), b, 0o600))
 	}
 	return err

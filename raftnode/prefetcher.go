@@ -13,25 +13,27 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// servicePrefetchHint is the service by which a writer's box says where a chunk has arrived whose
-// name is yet to come. Boxes of levels 1 and 2 may not offer it: they fetch once it is committed.
+// servicePrefetchHint is the RPC service through which a writer's box announces where a chunk has
+// arrived before its file name is committed. Boxes at format levels 1 and 2 may not offer it. They
+// fetch the chunk after the commit.
 const servicePrefetchHint = "redhen/hint/1"
 
 const (
-	prefetchWorkers   = 3       // fetches side by side: one asks while others receive
-	prefetchBatchSize = 16      // chunks of one
-	maxQueuedHints    = 1 << 14 // that wait; further ones are passed over
+	prefetchWorkers   = 3       // concurrent fetches, so that one can send a request while others receive
+	prefetchBatchSize = 16      // chunks per fetch
+	maxQueuedHints    = 1 << 14 // further hints are dropped
 	hintTimeout       = 5 * time.Second
 )
 
-// prefetchHint says that a box has a chunk of a space.
+// prefetchHint announces that a box has a chunk of a space.
 type prefetchHint struct {
 	Space ident.ShardID `cbor:"1,keyasint"`
 	Box   ident.BoxID   `cbor:"2,keyasint"`
 	Chunk chunk.Hash    `cbor:"3,keyasint"`
 }
 
-// hintSender returns what tells the fetchers of a trip of one chunk that has arrived.
+// hintSender returns a function that tells the fetchers of a route about one chunk that has arrived
+// at the target.
 func (c *chunkPusher) hintSender(t pushRoute) func(chunk.Hash) {
 	unsupported := make([]atomic.Bool, len(t.fetchers))
 	return func(h chunk.Hash) {
@@ -50,9 +52,10 @@ func (c *chunkPusher) hintSender(t pushRoute) func(chunk.Hash) {
 	}
 }
 
-// chunkPrefetcher fetches the chunks of a large write from the second house while they arrive there, so that the
-// writer's line carries them once. It is an attempt, on which nobody counts: the chunks take their space's room, have
-// no lease, and are garbage unless their name comes. What is lacking then, the replica misses.
+// chunkPrefetcher fetches the chunks of a large write from the second house while they are arriving
+// there, so that the writer's uplink carries them only once. It is best effort, and nothing relies
+// on it. The chunks count against their space's quota, have no lease, and are garbage unless their
+// file name is committed. Chunks that are still absent then become missing chunks of the replica.
 type chunkPrefetcher struct {
 	*nodeCore
 	wake chan struct{}
@@ -61,7 +64,7 @@ type chunkPrefetcher struct {
 	hints []prefetchHint
 }
 
-// serve takes a hint to another box that holds a space which this one holds, too.
+// serve queues a hint, provided that it refers to another box and that both boxes hold the space.
 func (p *chunkPrefetcher) serve(_ context.Context, _ ident.BoxID, h prefetchHint) (struct{}, error) {
 	rep := p.replicas.get(h.Space)
 	if rep == nil || h.Space == ident.CircleShard || h.Box == p.cfg.Box || rep.Members().ReplicaOnBox(h.Box) == 0 {
@@ -79,7 +82,7 @@ func (p *chunkPrefetcher) serve(_ context.Context, _ ident.BoxID, h prefetchHint
 	return struct{}{}, nil
 }
 
-// start begins the tasks that follow hints.
+// start starts the workers that act on hints.
 func (p *chunkPrefetcher) start() {
 	for range prefetchWorkers {
 		p.spawn(p.run)
@@ -95,13 +98,14 @@ func (p *chunkPrefetcher) run(ctx context.Context) {
 		}
 		for h, hs := p.nextBatch(); len(hs) > 0 && ctx.Err() == nil; h, hs = p.nextBatch() {
 			if p.peers.IsOnline(h.Box) && !p.hooks.isFreeSpaceReserved() && p.quotas.remaining(h.Space).Shortfall(chunk.MaxSize) == 0 {
-				_ = p.contents.fetchMissing(ctx, h.Space, []ident.BoxID{h.Box}, hs) // else they are missed later
+				_ = p.contents.fetchMissing(ctx, h.Space, []ident.BoxID{h.Box}, hs) // on error, the chunks are fetched later as missing chunks
 			}
 		}
 	}
 }
 
-// nextBatch takes the oldest hint, and returns it with its chunk and those of others that point the same way.
+// nextBatch removes the oldest hint from the queue and returns it, with its chunk and those of
+// other hints for the same space and box.
 func (p *chunkPrefetcher) nextBatch() (first prefetchHint, hs []chunk.Hash) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -17,37 +17,37 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// entryProposer has an entry committed, wherever the leader of its shard is, and tells what became of it.
+// entryProposer gets an entry committed, on whichever box leads its shard, and returns the result.
 type entryProposer struct {
 	*nodeCore
 	loop *raftLoop
 
-	roundRobin atomic.Uint64 // whom to ask next, where no leader is known
+	roundRobin atomic.Uint64 // round-robin counter for choosing a box when no leader is known
 
-	mu           sync.Mutex // guards what follows
+	mu           sync.Mutex // guards the fields below
 	waiters      map[waiterKey][]chan entry.Result
-	knownLeaders map[ident.ShardID]ident.BoxID // of shards not held here, as last heard
+	knownLeaders map[ident.ShardID]ident.BoxID // last known leaders of shards that this box does not hold
 }
 
-// servicePropose is the service by which a box has an entry committed by the leader.
+// servicePropose is the RPC service through which a box asks the leader to commit an entry.
 const servicePropose = "redhen/settle/1"
 
-// ErrPartitioned says that no majority of a shard's houses was in reach in time. What
-// was asked may still come to pass if it was sent.
+// ErrPartitioned means that no majority of a shard's houses was reachable in time. If the request
+// was sent, it may still take effect.
 var ErrPartitioned = errors.New("not enough houses are in reach")
 
-// ErrCommitTimeout says that the time given was too short for a box that needs no other house to
-// decide. What was asked may still come to pass.
+// ErrCommitTimeout means that the timeout was too short for a box that needs no other house to
+// commit. The request may still take effect.
 var ErrCommitTimeout = errors.New("this box took too long")
 
-// waiterKey is an entry that somebody waits for. A box numbers the writes of each space
-// for themselves, so that the key of a write says nothing without its shard.
+// waiterKey identifies an entry that a caller is waiting for. A box numbers the writes of each
+// space separately, so the key of a write is unique only within its shard.
 type waiterKey struct {
 	shard ident.ShardID
 	key   string
 }
 
-// onApplied tells those who wait for an entry; by the applier.
+// onApplied delivers an entry's result to those who wait for it. It runs on the applier.
 func (s *entryProposer) onApplied(r *replica, res entry.Result) {
 	key := waiterKey{r.Shard, res.Key}
 	s.mu.Lock()
@@ -55,14 +55,15 @@ func (s *entryProposer) onApplied(r *replica, res entry.Result) {
 	delete(s.waiters, key)
 	s.mu.Unlock()
 	for _, w := range waiting {
-		w <- res // has room for one
+		w <- res // buffered, so this never blocks
 	}
 	if r.Shard == ident.CircleShard {
 		s.hooks.onCircleChanged()
 	}
 }
 
-// registerWaiter registers for an entry's result before it is proposed.
+// registerWaiter registers for an entry's result. It must be called before the entry is proposed.
+// The returned function cancels the registration.
 func (s *entryProposer) registerWaiter(key waiterKey) (<-chan entry.Result, func()) {
 	ch := make(chan entry.Result, 1)
 	s.mu.Lock()
@@ -80,8 +81,8 @@ func (s *entryProposer) registerWaiter(key waiterKey) (<-chan entry.Result, func
 	}
 }
 
-// proposeAndWait has an entry committed, wherever the leader is, through as many tries
-// as ctx allows. The result is in this box's state, unless its replica lags.
+// proposeAndWait gets an entry committed, on whichever box leads the shard, and retries until ctx
+// ends. When it returns, the result is in the local state, unless the local replica lags.
 func (s *entryProposer) proposeAndWait(ctx context.Context, shard ident.ShardID, key string, e entry.Entry) (entry.Result, error) {
 	localResult, cancel := s.registerWaiter(waiterKey{shard, key})
 	defer cancel()
@@ -101,7 +102,7 @@ func (s *entryProposer) proposeAndWait(ctx context.Context, shard ident.ShardID,
 		}
 		var leaderChanged <-chan struct{}
 		if rep := s.replicas.get(shard); rep != nil {
-			rep.wakeGroup() // the leader it knows may be gone
+			rep.wakeGroup() // the leader that it knows may be gone
 			leaderChanged = rep.leaderChanges()
 		}
 		select {
@@ -116,18 +117,18 @@ func (s *entryProposer) proposeAndWait(ctx context.Context, shard ident.ShardID,
 	}
 }
 
-// timeoutError says why an entry was not settled in time: where this box is a majority by
-// itself, no house was missing.
+// timeoutError returns the error for an entry that was not committed in time. If this box is a
+// majority by itself, the cause cannot be an unreachable house.
 func (s *entryProposer) timeoutError(shard ident.ShardID, err error) error {
 	if rep := s.replicas.get(shard); rep != nil && rep.failure() == nil {
 		if m := rep.Members(); m.IsMajority(m.ReplicasOnBox(s.cfg.Box)) {
-			return fmt.Errorf("%w: %v", ErrCommitTimeout, err) // what it wraps may blame houses
+			return fmt.Errorf("%w: %v", ErrCommitTimeout, err) // err is not wrapped, because it may blame other houses
 		}
 	}
 	return fmt.Errorf("%w: %w", ErrPartitioned, err)
 }
 
-// proposeOnce tries once, at the leader that is known.
+// proposeOnce proposes the entry once, to the leader that is currently known.
 func (s *entryProposer) proposeOnce(ctx context.Context, shard ident.ShardID, key string, e entry.Entry, localResult <-chan entry.Result) (entry.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
@@ -160,7 +161,7 @@ func (s *entryProposer) proposeOnce(ctx context.Context, shard ident.ShardID, ke
 			lagging, leaderChanged = time.After(localApplyTimeout), nil
 		case <-leaderChanged:
 			return entry.Result{}, errLeaderChanged
-		case <-lagging: // committed, and the replica here is behind
+		case <-lagging: // committed, but the local replica lags
 			return answered.result(key), nil
 		case err := <-failed:
 			if err != nil {
@@ -172,14 +173,14 @@ func (s *entryProposer) proposeOnce(ctx context.Context, shard ident.ShardID, ke
 	}
 }
 
-// proposeRequest asks the leader of a shard to have an entry committed.
+// proposeRequest asks the leader of a shard to commit an entry.
 type proposeRequest struct {
 	Shard ident.ShardID `cbor:"1,keyasint"`
 	Key   string        `cbor:"2,keyasint"`
 	Entry entry.Entry   `cbor:"3,keyasint"`
 }
 
-// proposeReply says what became of it, or who leads.
+// proposeReply carries the result of the entry, or else names the leader.
 type proposeReply struct {
 	Committed bool                `cbor:"1,keyasint,omitempty"`
 	Write     catalog.Outcome     `cbor:"2,keyasint,omitempty"`
@@ -209,7 +210,7 @@ func (s *entryProposer) forwardToLeader(ctx context.Context, leader ident.BoxID,
 	}
 }
 
-// serve answers a proposeRequest. A box may only bring writes of its own.
+// serve answers a [proposeRequest]. A box may submit only its own commands; see [validateProposal].
 func (s *entryProposer) serve(ctx context.Context, from ident.BoxID, call proposeRequest) (proposeReply, error) {
 	if err := validateProposal(from, call); err != nil {
 		s.log.Warn("call refused", "service", servicePropose, "box", from.Short(), "err", err)
@@ -236,8 +237,8 @@ func (s *entryProposer) serve(ctx context.Context, from ident.BoxID, call propos
 	}
 }
 
-// validateProposal refuses what every replica would stop at if it stood in its log, and
-// what another box must bring.
+// validateProposal rejects an entry that would stop every replica if it were in the log, and an
+// entry that another box must submit.
 func validateProposal(from ident.BoxID, call proposeRequest) error {
 	circle := call.Shard == ident.CircleShard
 	switch {
@@ -246,7 +247,7 @@ func validateProposal(from ident.BoxID, call proposeRequest) error {
 		if err != nil {
 			return err
 		}
-		if call.Key != entry.WriteKey(w.ID) { // it may be another box's, of a branch that comes home
+		if call.Key != entry.WriteKey(w.ID) { // the write itself may be another box's, from a branch that is being merged back
 			return errors.New("a write under another name")
 		}
 	case call.Entry.Kind == entry.KindCommand && circle:

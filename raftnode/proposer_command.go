@@ -10,7 +10,7 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// ProposeCommand is Node.ProposeCommand.
+// ProposeCommand implements [Node.ProposeCommand].
 func (s *entryProposer) ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error) {
 	if _, hasDeadline := ctx.Deadline(); !hasDeadline {
 		var cancel context.CancelFunc
@@ -47,8 +47,8 @@ func (s *entryProposer) commitCommand(ctx context.Context, c circlestate.Command
 	return res.Command, nil
 }
 
-// admitBox leaves out what the joiner reads while the circle cannot read that, and asks
-// once more where the level rose in between.
+// admitBox proposes an Admit command. It omits the joining box's format level while the circle
+// cannot read that field, and proposes once more if the circle's level rose in the meantime.
 func (s *entryProposer) admitBox(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error) {
 	first, admit := c, *c.AdmitBox
 	if s.circle.Level() < 2 {
@@ -58,7 +58,7 @@ func (s *entryProposer) admitBox(ctx context.Context, c circlestate.Command) (ci
 	if err != nil || out.Code != circlestate.BoxTooOld || c.AdmitBox.SupportedLevel < s.circle.Level() {
 		return out, err
 	}
-	next := sha256.Sum256(c.ID[:]) // the refusal used the ID up; who asks again comes to the same next one
+	next := sha256.Sum256(c.ID[:]) // the rejection consumed the ID; a retrying caller derives the same next ID
 	c.ID = [16]byte(next[:])
 	return s.commitCommand(ctx, c)
 }

@@ -9,19 +9,20 @@ import (
 	"redhen/raftnode/replica/recovery"
 )
 
-// waitForLeader returns the box that leads a shard as far as this box knows: from its
-// own replica, from what the last call heard, else some box that holds one. A replica
-// that stopped, or has heard of no leader for long, may be the only one.
+// findLeader returns the box that leads a shard, as far as this box knows. It asks the local
+// replica, then uses the answer to the last call, and otherwise picks some box that holds a
+// replica. It does not rely on a local replica that has stopped or has long had no leader, because
+// that replica may be the only one affected.
 func (s *entryProposer) findLeader(ctx context.Context, shard ident.ShardID) (ident.BoxID, error) {
 	if rep := s.replicas.get(shard); rep != nil {
-		if rep.hasDiverged() { // readers here would not see what is decided
+		if rep.hasDiverged() { // local readers would not see what is committed
 			return "", ErrPartitioned
 		}
 		if err := rep.failure(); err == nil && rep.timeWithoutLeader() < partitionTimeout {
 			return s.waitForLeader(ctx, rep)
 		}
 	}
-	if box := s.leaderHint(shard); box != "" && box != s.cfg.Box && !s.peers.IsOverdue(box) { // the replica here cannot lead
+	if box := s.leaderHint(shard); box != "" && box != s.cfg.Box && !s.peers.IsOverdue(box) { // the local replica cannot be the leader
 		return box, nil
 	}
 	holders := s.circle.holders(shard)
@@ -40,11 +41,11 @@ func (s *entryProposer) findLeader(ctx context.Context, shard ident.ShardID) (id
 	return holders[s.roundRobin.Add(1)%uint64(len(holders))], nil
 }
 
-// errLeaderChanged says that an answer is not worth waiting for: another box is to be asked.
+// errLeaderChanged means that waiting for a reply is pointless, and another box should be asked.
 var errLeaderChanged = errors.New("the shard has lost its leader")
 
-// watchLeader returns a channel that is closed when the replica here has news of who leads; without one, when the box that
-// was asked becomes overdue.
+// watchLeader returns a channel that is closed when the local replica learns of a leader change.
+// Without a local replica, the channel is closed when the box that was asked becomes overdue.
 func (s *entryProposer) watchLeader(shard ident.ShardID, asked ident.BoxID) <-chan struct{} {
 	if rep := s.replicas.get(shard); rep != nil && rep.failure() == nil {
 		return rep.leaderChanges()
@@ -52,7 +53,8 @@ func (s *entryProposer) watchLeader(shard ident.ShardID, asked ident.BoxID) <-ch
 	return s.peers.OverdueSignal(asked)
 }
 
-// leaderChanges returns a channel that is closed when the replica has another leader, or none.
+// leaderChanges returns a channel that is closed when the replica gets another leader or loses its
+// leader.
 func (r *replica) leaderChanges() <-chan struct{} {
 	if v := r.published.Load(); v != nil {
 		return v.leaderChanged
@@ -60,7 +62,7 @@ func (r *replica) leaderChanges() <-chan struct{} {
 	return nil
 }
 
-// waitForLeader waits for the replica here to know a leader that is in reach.
+// waitForLeader waits until the local replica knows a reachable leader.
 func (s *entryProposer) waitForLeader(ctx context.Context, rep *replica) (ident.BoxID, error) {
 	for {
 		change := rep.changes()
@@ -70,7 +72,7 @@ func (s *entryProposer) waitForLeader(ctx context.Context, rep *replica) (ident.
 		rep.wakeGroup()
 		select {
 		case <-change:
-		case <-rep.replicaCtx.Done(): // it has ended
+		case <-rep.replicaCtx.Done(): // the replica has ended
 			return "", errNotLeader
 		case <-ctx.Done():
 			return "", ErrPartitioned

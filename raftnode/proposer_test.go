@@ -12,8 +12,8 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// A box numbers the writes of each space for themselves: the first of one space is not
-// settled because the first of another is.
+// TestWrite_SequenceNumbersArePerSpace checks that a box numbers the writes of each space
+// separately. Resolving the first write of one space must not resolve the first write of another.
 func TestWrite_SequenceNumbersArePerSpace(t *testing.T) {
 	withCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 3)
@@ -25,7 +25,7 @@ func TestWrite_SequenceNumbersArePerSpace(t *testing.T) {
 		}
 		waitForVoterCount(t, ctx, c, solo, 1)
 		c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()})
-		time.Sleep(10 * time.Second) // it knows
+		time.Sleep(10 * time.Second) // lets a notice the partition
 		for i := range 5 {
 			if copies := mustPut(t, ctx, a, files, fmt.Sprint("f", i), []byte("files")); copies != 1 {
 				t.Fatalf("kept in %d houses", copies)
@@ -43,8 +43,9 @@ func TestWrite_SequenceNumbersArePerSpace(t *testing.T) {
 	})
 }
 
-// A box that needs no other house to decide never says that houses are missing, however
-// slow it is; one of two that hears nobody does.
+// TestCommand_ReportsPartitionOnlyIfPeersAreNeeded checks that a box that can commit on its own
+// never reports a partition, however slow it is. One of two boxes that cannot reach the other must
+// report it.
 func TestCommand_ReportsPartitionOnlyIfPeersAreNeeded(t *testing.T) {
 	for _, names := range [][]string{{"a"}, {"a", "b"}} {
 		withCircle(t, names, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {

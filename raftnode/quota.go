@@ -11,16 +11,19 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// quotaEnforcer has the box obey its keeper, whatever the plan says. Every chunk comes in by its entrance.
+// quotaEnforcer enforces the keeper's quotas on this box, whatever the placements say. Every chunk
+// is stored through it.
 type quotaEnforcer struct {
 	*nodeCore
 	ledger *quota.Ledger
 }
 
-// exactCountTimeout is how long a chunk for which a guess has no room waits for the count.
+// exactCountTimeout is how long a chunk that the estimated usage would reject waits for the exact
+// count.
 const exactCountTimeout = 10 * time.Second
 
-// termsFor returns what the keeper has decided, and who owns a space. Without the circle's records nobody is bound.
+// termsFor returns the keeper's quota settings and the owner of a space. Without a circle state, no
+// quota applies.
 func (rs *quotaEnforcer) termsFor(space ident.ShardID) (t quota.Policy, owner ident.AccountID) {
 	_ = rs.circle.ViewCircleState(func(v circlestate.View) error {
 		if v.Roster() == nil {
@@ -36,18 +39,20 @@ func (rs *quotaEnforcer) termsFor(space ident.ShardID) (t quota.Policy, owner id
 	return t, owner
 }
 
-// remaining returns the room here for a space; for zero, that of people without a bound of their own.
+// remaining returns the free space that remains for a space on this box. For space zero, it returns
+// that for users without a quota of their own.
 func (rs *quotaEnforcer) remaining(space ident.ShardID) quota.Remaining {
 	return rs.ledger.RemainingFor(rs.termsFor(space))
 }
 
-// isTight reports whether anybody lacks room here for n bytes.
+// isTight reports whether any user lacks free space for n bytes on this box.
 func (rs *quotaEnforcer) isTight(n int64) bool {
 	t, _ := rs.termsFor(0)
 	return rs.ledger.IsAnyUserShort(t, n)
 }
 
-// chunkWriter is the way in for the chunks of a space; zero: a box of level 1 did not say of which.
+// chunkWriter returns the quota-checked way to store the chunks of a space. A space of zero means
+// that a box at format level 1 did not name the space.
 func (rs *quotaEnforcer) chunkWriter(space ident.ShardID) chunk.GatedWriter {
 	return rs.cfg.Chunks.WithGate(func(h chunk.Hash, n int64) (func(bool), error) {
 		for began := time.Now(); ; {
@@ -61,7 +66,7 @@ func (rs *quotaEnforcer) chunkWriter(space ident.ShardID) chunk.GatedWriter {
 	})
 }
 
-// withActivitySignal has the room looked at once a chunk is stored.
+// withActivitySignal wraps done so that storing a chunk triggers a check of the free space.
 func (rs *quotaEnforcer) withActivitySignal(done func(bool)) func(bool) {
 	if done == nil {
 		return nil
@@ -78,13 +83,13 @@ func (rs *quotaEnforcer) storeChunk(space ident.ShardID, h chunk.Hash, b []byte)
 	return rs.chunkWriter(space).PutNamed(h, b)
 }
 
-// addToStatus says in a status how the room is used, and for which spaces there is none.
+// addToStatus adds the quota usage to a status, and marks the spaces that have no free space left.
 func (rs *quotaEnforcer) addToStatus(st *Status) {
 	t, _ := rs.termsFor(0)
 	use, _ := rs.ledger.UsageByOthers(t)
 	st.Quota = QuotaStatus{UsedByOthers: use.UsedBytes, Unconfirmed: use.QuotaUnconfirmed}
 	owners := map[ident.ShardID]ident.AccountID{}
-	_ = rs.circle.ViewCircleState(func(v circlestate.View) error { // without a circle no space has one
+	_ = rs.circle.ViewCircleState(func(v circlestate.View) error { // without a circle, no space has an owner
 		for _, s := range v.Spaces() {
 			owners[s.ID] = s.Owner
 		}
@@ -100,13 +105,15 @@ func (rs *quotaEnforcer) addToStatus(st *Status) {
 	}
 }
 
-// QuotaStatus is how the room that a keeper gives is used. It is zero where no figure is set.
+// QuotaStatus says how the storage that a keeper gives to others is used. It is zero if no quota is
+// set.
 type QuotaStatus struct {
-	UsedByOthers int64 `cbor:"1,keyasint,omitempty"` // bytes that are not the keeper's
-	Unconfirmed  bool  `cbor:"2,keyasint,omitempty"` // they were more than is given before that was a bound, and so it is none yet
+	UsedByOthers int64 `cbor:"1,keyasint,omitempty"` // bytes that do not belong to the keeper
+	Unconfirmed  bool  `cbor:"2,keyasint,omitempty"` // usage exceeded the quota before it became binding, so it is not enforced yet
 }
 
-// stripQuotaFields takes out of a status what a box of level 1 cannot read.
+// stripQuotaFields removes the quota fields from a status, because a box at format level 1 cannot
+// read them.
 func (st *Status) stripQuotaFields() {
 	st.Quota = QuotaStatus{}
 	for i := range st.Shards {

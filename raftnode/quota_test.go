@@ -19,7 +19,8 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// withKeeperReserve is a circle whose disks keep a tenth for their keepers, with a space of a's at its first three boxes.
+// withKeeperReserve runs fn in a circle whose boxes reserve a tenth of their disks for their own
+// keepers. The first three boxes hold a space of box a's keeper.
 func withKeeperReserve(t *testing.T, boxes string, level uint64, fn func(w freeSpaceFixture)) {
 	names := strings.Fields(boxes)
 	first := names[:min(3, len(names))]
@@ -47,7 +48,8 @@ func (w freeSpaceFixture) setBoxQuota(box string, bytes int64, confirmed bool) {
 	w.changeSettings(box, func(s *circlestate.BoxSettings) { s.CircleQuota, s.QuotaConfirmed = bytes, confirmed })
 }
 
-// addFiles has a's keeper save files of one unit at a box.
+// addFiles writes the files numbered from up to but excluding to, at the named box. Each has
+// [smallFileSize] bytes and goes into the space of box a's keeper.
 func (w freeSpaceFixture) addFiles(box string, from, to int) {
 	w.Helper()
 	for i := from; i < to; i++ {
@@ -76,8 +78,8 @@ func TestQuota_AppliesToEveryChunkSource(t *testing.T) {
 		withKeeperReserve(t, "a b c", level, func(w freeSpaceFixture) {
 			c := w.circle.Box("c")
 			w.setBoxQuota("c", 2*smallFileSize, level > 1)
-			w.addFiles("a", 0, 4) // pushed, then fetched
-			w.addFiles("c", 4, 6) // passed on
+			w.addFiles("a", 0, 4) // c receives chunks by push and then by fetch
+			w.addFiles("c", 4, 6) // c forwards the chunks to other boxes
 			mustGet(w.T, w.ctx, c, w.space, "3", randomBytes(3, smallFileSize))
 			c.Stop()
 			w.must(c.Start())
@@ -98,7 +100,8 @@ func TestQuota_AppliesToEveryChunkSource(t *testing.T) {
 	}
 }
 
-// Of two houses each is needed: the keeper's own bytes must get in before they have a name.
+// TestQuota_ReservesSpaceForKeeper checks that the keeper's own chunks are admitted to the reserve
+// before their write is committed. In a circle of two houses, every write needs both.
 func TestQuota_ReservesSpaceForKeeper(t *testing.T) {
 	withKeeperReserve(t, "a b", 2, func(w freeSpaceFixture) {
 		b := w.circle.Box("b")

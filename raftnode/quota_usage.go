@@ -18,13 +18,13 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// usageCountPauseFactor: counting rests so many times as long as it took.
+// usageCountPauseFactor is the pause after counting, as a multiple of the time that counting took.
 const usageCountPauseFactor = 20
 
-// ownerReplicas is the replicas here of one person's spaces, their own one first.
+// ownerReplicas is the local replicas of one user's spaces. The user's personal space is first.
 type ownerReplicas []*replica
 
-// version is the same for as long as none of them changes.
+// version returns a string that stays the same for as long as none of the replicas changes.
 func (h ownerReplicas) version() (text string) {
 	for _, rep := range h {
 		text += fmt.Sprint(rep.Shard, rep.AppliedIndex(), ";")
@@ -32,17 +32,17 @@ func (h ownerReplicas) version() (text string) {
 	return text
 }
 
-// usageCache is what was counted last, so that only what has changed is counted again.
+// usageCache remembers what was counted last, so that only changes are counted again.
 type usageCache struct {
-	chunkVersions  map[ident.AccountID]string // marks
+	chunkVersions  map[ident.AccountID]string // results of ownerReplicas.version
 	sharedVersions map[ident.AccountID]string
-	removedChunks  int // chunks, as the collector counts
+	removedChunks  int // number of chunks that the garbage collector had removed
 }
 
-// replicasByOwner returns what each person has here.
+// replicasByOwner returns the local replicas, grouped by the owner of their space.
 func (rs *quotaEnforcer) replicasByOwner() map[ident.AccountID]ownerReplicas {
 	all, reps := map[ident.AccountID]ownerReplicas{}, rs.replicas.all()
-	_ = rs.circle.ViewCircleState(func(v circlestate.View) error { // without a circle nobody has anything
+	_ = rs.circle.ViewCircleState(func(v circlestate.View) error { // without a circle, no user owns anything
 		for _, shard := range slices.Sorted(maps.Keys(reps)) {
 			s, ok := v.Space(shard)
 			if !ok {
@@ -59,20 +59,22 @@ func (rs *quotaEnforcer) replicasByOwner() map[ident.AccountID]ownerReplicas {
 	return all
 }
 
-// estimateUsage has the ledger go by the sizes of spaces until it has counted: of a large disk that takes minutes.
+// estimateUsage makes the ledger use the sizes of the spaces until the exact count is done.
+// Counting a large disk takes minutes.
 func (rs *quotaEnforcer) estimateUsage() {
 	sizes := map[ident.AccountID]int64{}
 	for who, h := range rs.replicasByOwner() {
 		for _, rep := range h {
-			size, _ := rep.usedBytes() // one that is being mended has none
+			size, _ := rep.usedBytes() // a replica that is being repaired has no size
 			sizes[who] += size
 		}
 	}
 	rs.ledger.SetEstimates(sizes)
 }
 
-// runUsageCounter keeps the ledger up to date, and what the plan hears of this box. Where room lacks
-// after a keeper's word or a copy's leaving, it has garbage go.
+// runUsageCounter keeps the ledger up to date, along with the capacity that this box reports to the
+// planner. If space is short after the keeper changed a quota or a copy left, it triggers the
+// removal of garbage.
 func (rm *diskReclaimer) runUsageCounter(ctx context.Context) {
 	select {
 	case <-ctx.Done():
@@ -96,7 +98,7 @@ func (rm *diskReclaimer) runUsageCounter(ctx context.Context) {
 	}
 }
 
-// updateLedger brings the ledger up to date, if the keeper's word needs one.
+// updateLedger brings the ledger up to date, if the keeper's quota settings need a ledger.
 func (rm *diskReclaimer) updateLedger(ctx context.Context, t quota.Policy) {
 	if rm.ledgerLock.Acquire(ctx, 1) != nil {
 		return
@@ -127,10 +129,11 @@ func (rm *diskReclaimer) updateLedger(ctx context.Context, t quota.Policy) {
 	}
 }
 
-// countUserUsage leaves the last figure where a state cannot be read.
+// countUserUsage counts the usage of one user. It keeps the previous figure if a state cannot be
+// read.
 func (rm *diskReclaimer) countUserUsage(ctx context.Context, who ident.AccountID, h ownerReplicas) {
 	version := h.version()
-	if slices.ContainsFunc(h, func(rep *replica) bool { return rep.missing.mayHaveMissing() }) { // chunks come while no state changes
+	if slices.ContainsFunc(h, func(rep *replica) bool { return rep.missing.mayHaveMissing() }) { // chunks arrive without any change to a state
 		_, bytes := rm.cfg.Chunks.CachedUsage()
 		version += fmt.Sprint(bytes)
 	}
@@ -152,9 +155,10 @@ func (rm *diskReclaimer) countUserUsage(ctx context.Context, who ident.AccountID
 	}
 }
 
-// visitLocalChunks tells the chunks of the state as far as listings here name them, and returns the bytes of its small files.
+// visitLocalChunks calls visit for each chunk of the state, as far as the local index chunks list
+// them. It returns the total size of the state's inline files.
 func (r *replica) visitLocalChunks(ctx context.Context, visit func(chunk.Hash)) (inline int64, err error) {
-	var chunked []manifest.Content // walked later: a look at the state should be short
+	var chunked []manifest.Content // walked afterwards, to keep the read transaction short
 	err = r.forEachContent(ctx, func(c manifest.Content) {
 		if inline += int64(len(c.Inline)); len(c.Chunks) > 0 {
 			chunked = append(chunked, c)
@@ -181,7 +185,8 @@ func (r *replica) forEachContent(ctx context.Context, visit func(manifest.Conten
 	})
 }
 
-// countSharedBytes notes of each space how many of its bytes are files that an earlier space of its owner has, too.
+// countSharedBytes records for each space how many of its bytes are files that an earlier space of
+// the same owner also has.
 func (rm *diskReclaimer) countSharedBytes(ctx context.Context) {
 	if !rm.watermarks.IsEnabled() {
 		return
@@ -216,6 +221,7 @@ func (rm *diskReclaimer) recordSharedBytes(ctx context.Context, h ownerReplicas)
 	return nil
 }
 
+// capacityReport returns the capacity that this box reports to the other boxes.
 func (rm *diskReclaimer) capacityReport(t quota.Policy) (r watermark.BoxCapacity) {
 	ledger := rm.quotas.ledger
 	r.DiskCapacity, r.KeeperReserve = ledger.DiskCapacity(t)

@@ -14,18 +14,20 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// UserQuota is the room of a person in the circle, in bytes, for all spaces that they own.
+// UserQuota is a user's storage quota in the circle, in bytes, for all spaces that the user owns.
 type UserQuota struct {
-	// UsedBytes is files, older versions and what was removed. A file that is in several of their spaces counts once.
+	// UsedBytes includes files, older versions and the trash. A file that is in several of the
+	// user's spaces counts once.
 	UsedBytes int64
-	// LimitBytes is as much as two houses give them, or the only one that is asked to. It counts where Bounded.
+	// LimitBytes is the amount that two houses each give the user, or the amount of one house if
+	// only one is asked to hold a copy. It applies only if HasLimit is set.
 	LimitBytes int64
 	HasLimit   bool
-	// LimitingKeepers are those who could give more.
+	// LimitingKeepers lists the keepers who could raise the limit.
 	LimitingKeepers []ident.AccountID
 }
 
-// quotaLimitOf returns an Allowance without what is taken.
+// quotaLimitOf returns a user's quota, without the usage.
 func quotaLimitOf(v circlestate.View, who ident.AccountID) (a UserQuota) {
 	maxByHouse := map[ident.HouseID]int64{}
 	for _, b := range v.Roster().Members() {
@@ -54,7 +56,8 @@ func quotaLimitOf(v circlestate.View, who ident.AccountID) (a UserQuota) {
 	return a
 }
 
-// usageByOwner returns what each of some spaces' owners takes. A replica here knows sooner than its row.
+// usageByOwner returns the bytes used by each owner of the given spaces. It prefers the size from a
+// local replica, which is more current than the reported size.
 func (rs *quotaEnforcer) usageByOwner(spaces []circlestate.Space) map[ident.AccountID]int64 {
 	used, sizes := map[ident.AccountID]int64{}, rs.watermarks.SpaceSizes(rs.peers.OtherMembers())
 	for _, s := range spaces {
@@ -69,11 +72,11 @@ func (rs *quotaEnforcer) usageByOwner(spaces []circlestate.Space) map[ident.Acco
 	return used
 }
 
-// UserQuotas is Node.UserQuotas.
+// UserQuotas implements [Node.UserQuotas].
 func (rs *quotaEnforcer) UserQuotas() map[ident.AccountID]UserQuota {
 	all := map[ident.AccountID]UserQuota{}
 	var spaces []circlestate.Space
-	_ = rs.circle.ViewCircleState(func(v circlestate.View) error { // without a circle there is nobody
+	_ = rs.circle.ViewCircleState(func(v circlestate.View) error { // without a circle, there are no users
 		if v.Roster() != nil && v.StoredLevel() >= 2 {
 			spaces = v.Spaces()
 			limited := usersWithQuota(v)
@@ -93,7 +96,8 @@ func (rs *quotaEnforcer) UserQuotas() map[ident.AccountID]UserQuota {
 	return all
 }
 
-// usersWithQuota returns those to whom any box gives a room of their own: nobody else has a bound.
+// usersWithQuota returns the users for whom any box has set an individual quota. No other user has
+// a limit.
 func usersWithQuota(v circlestate.View) map[ident.AccountID]bool {
 	limited := map[ident.AccountID]bool{}
 	for _, b := range v.Roster().Members() {
@@ -104,25 +108,26 @@ func usersWithQuota(v circlestate.View) map[ident.AccountID]bool {
 	return limited
 }
 
-// QuotaExceededError says that bytes would take the owner of a space past their Allowance. It is a chunk.ErrDiskFull.
+// QuotaExceededError means that a write would take the owner of a space over their [UserQuota]. It
+// wraps [chunk.ErrDiskFull].
 type QuotaExceededError struct {
 	UsedBytes, LimitBytes int64
 	AuthorIsOwner         bool     // the author is the owner
-	LimitingKeepers       []string // who could give more, by their names
+	LimitingKeepers       []string // names of the keepers who could raise the limit
 }
 
-// Error tells the figures.
+// Error returns a message with the usage and the limit.
 func (e *QuotaExceededError) Error() string {
 	return fmt.Sprintf("past the owner's room: %d of %d bytes are taken", e.UsedBytes, e.LimitBytes)
 }
 
-// Unwrap returns chunk.ErrDiskFull.
+// Unwrap returns [chunk.ErrDiskFull].
 func (e *QuotaExceededError) Unwrap() error { return chunk.ErrDiskFull }
 
-// ownerQuota returns that of the space's owner. Nobody's word bounds a keeper at their own box.
+// ownerQuota returns the quota of the space's owner. No quota limits a keeper on their own box.
 func (s *Space) ownerQuota() (owner ident.AccountID, a UserQuota) {
 	var spaces []circlestate.Space
-	_ = s.circle.ViewCircleState(func(v circlestate.View) error { // without a circle there is no bound
+	_ = s.circle.ViewCircleState(func(v circlestate.View) error { // without a circle, there is no limit
 		space, ok := v.Space(s.id)
 		if !ok || v.StoredLevel() < 2 {
 			return nil
@@ -144,7 +149,7 @@ func (s *Space) ownerQuota() (owner ident.AccountID, a UserQuota) {
 
 func (s *Space) quotaError(a UserQuota, authorIsOwner bool) error {
 	e := &QuotaExceededError{UsedBytes: a.UsedBytes, LimitBytes: a.LimitBytes, AuthorIsOwner: authorIsOwner}
-	_ = s.circle.ViewCircleState(func(v circlestate.View) error { // the figures are enough
+	_ = s.circle.ViewCircleState(func(v circlestate.View) error { // the error is useful without the names
 		for _, id := range a.LimitingKeepers {
 			if keeper, ok := v.Account(id); ok {
 				e.LimitingKeepers = append(e.LimitingKeepers, cmp.Or(keeper.FullName, keeper.Name))
@@ -155,7 +160,7 @@ func (s *Space) quotaError(a UserQuota, authorIsOwner bool) error {
 	return e
 }
 
-// checkQuota returns a QuotaExceededError when size more bytes are too many for the owner.
+// checkQuota returns a [QuotaExceededError] if size more bytes would exceed the owner's quota.
 func (s *Space) checkQuota(author ident.AccountID, size int64) error {
 	if owner, a := s.ownerQuota(); a.HasLimit && size > a.LimitBytes-a.UsedBytes {
 		return s.quotaError(a, author == owner)
@@ -163,8 +168,9 @@ func (s *Space) checkQuota(author ident.AccountID, size int64) error {
 	return nil
 }
 
-// checkQuotaForCopy is allows for a content that somebody else than the owner brings by its name alone, from another space.
-// What the owner brings so, they have already.
+// checkQuotaForCopy is like checkQuota for a content that someone other than the owner copies from
+// another space by reference, without uploading it. A content that the owner copies in this way is
+// already counted.
 func (s *Space) checkQuotaForCopy(author ident.AccountID, c *manifest.Content) error {
 	if c == nil || len(c.Chunks) == 0 || s.uploads.isAwaitingWrite(*c) {
 		return nil
@@ -175,7 +181,8 @@ func (s *Space) checkQuotaForCopy(author ident.AccountID, c *manifest.Content) e
 	return nil
 }
 
-// isAwaitingWrite reports whether a content was uploaded, and waits for its name.
+// isAwaitingWrite reports whether a content has been uploaded and is waiting for the write that
+// names it.
 func (u *uploadRegistry) isAwaitingWrite(c manifest.Content) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -187,7 +194,8 @@ func (u *uploadRegistry) isAwaitingWrite(c manifest.Content) bool {
 	return false
 }
 
-// reserveQuota has size bytes of the owner's allowance be the upload's, beside those of their other uploads here.
+// reserveQuota reserves size bytes of the owner's quota for the upload, in addition to the
+// reservations of the owner's other uploads on this box.
 func (u *upload) reserveQuota(size int64) error {
 	if size <= u.reservedBytes.Load() {
 		return nil
@@ -217,10 +225,11 @@ func (u *upload) reserveQuota(size int64) error {
 	return nil
 }
 
-// askPeersBelowFreeBytes: with less room here, other houses are asked for theirs. Some programs do not try what seems not to fit.
+// askPeersBelowFreeBytes is the local free space below which other houses are asked for theirs.
+// Some clients do not attempt an upload that appears not to fit.
 const askPeersBelowFreeBytes = 16 << 20
 
-// FreeBytes returns for how many more bytes of the space there is room, here or else in other houses.
+// FreeBytes returns how many more bytes the space can store, on this box or else in other houses.
 func (s *Space) FreeBytes(ctx context.Context) int64 {
 	remaining := s.quotas.remaining(s.id)
 	free := max(0, remaining.Bytes)

@@ -16,33 +16,36 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// Once a random story has risen to level 2, somebody shares albums at whatever box is at hand: guests come, get and lose
-// rights, make links, add photos and are removed. Only the latest guests are meant, so what became of the others shows
-// at the end whatever went wrong in their time. random_rights_test.go judges it.
+// Once a random scenario has reached format level 2, a simulated user shares albums through random
+// boxes. Guests are created, gain and lose rights, create links, add photos and are removed. Only
+// the newest guests are acted on, so the final state of the older guests still shows any error that
+// occurred while they were active. The checks are in random_rights_test.go.
 
 const (
-	maxAlbums       = 3 // with the story's own space: each is a raft group more
+	maxAlbums       = 3 // includes the scenario's own space; each album adds a Raft group
 	numActiveGuests = 3
 )
 
-// sharingLog is what was asked for. One goroutine writes it, and the checker reads it when that has ended.
+// sharingLog records the sharing operations that a run requested. One goroutine writes it, and the
+// checker reads it after that goroutine has exited.
 type sharingLog struct {
-	albums           []circlestate.Space // as they were made
+	albums           []circlestate.Space // as they were created
 	guests           []ident.AccountID
-	firstActiveGuest int // so many of them are meant no more
+	firstActiveGuest int // guests before this index are no longer acted on
 	links            []circlestate.ShareLink
 	actions          []sharingAction
 	photos           []guestPhoto
 }
 
-// guestPhoto is a file that a guest put into an album.
+// guestPhoto is a file that a guest added to an album.
 type guestPhoto struct {
 	album  ident.ShardID
 	name   string
 	copies int
 }
 
-// runAlbumSharing goes on until people go home. Most is done where two houses go on each by itself, and other guests follow.
+// runAlbumSharing performs random sharing actions until the workers are stopped. It is most active
+// while two houses each commit on their own, and it switches to new guests after each such split.
 func (w *testEnv) runAlbumSharing(rng *rand.Rand) {
 	for fork := 0; ; {
 		select {
@@ -65,7 +68,7 @@ func (w *testEnv) doRandomSharingAction(rng *rand.Rand, b *raftnodetest.Box, n *
 	s := &w.sharing
 	guest, album, ok := w.pickGuestAndAlbum(rng, n)
 	k := rng.IntN(20)
-	if alone && rng.IntN(3) > 0 { // rights, so that both sides change the same
+	if alone && rng.IntN(3) > 0 { // prefers rights, so that both sides change the same ones
 		k = 20
 	}
 	switch {
@@ -92,10 +95,11 @@ func (w *testEnv) doRandomSharingAction(rng *rand.Rand, b *raftnodetest.Box, n *
 	}
 }
 
-// pickGuestAndAlbum draws one of the latest guests that a box knows, and one of its albums.
+// pickGuestAndAlbum picks one of the newest guests that a box knows, and one of the spaces that it
+// knows.
 func (w *testEnv) pickGuestAndAlbum(rng *rand.Rand, n *raftnode.Node) (guest circlestate.Account, album circlestate.Space, ok bool) {
 	var known []circlestate.Account
-	_ = n.ViewCircleState(func(v circlestate.View) error { // without a circle it knows nobody
+	_ = n.ViewCircleState(func(v circlestate.View) error { // a box without a circle knows no guests
 		for _, id := range slices.Backward(w.sharing.guests[w.sharing.firstActiveGuest:]) {
 			if a, ok := v.Account(id); ok && !a.Removed && len(known) < numActiveGuests {
 				known = append(known, a)
@@ -112,7 +116,8 @@ func (w *testEnv) pickGuestAndAlbum(rng *rand.Rand, n *raftnode.Node) (guest cir
 	return known[rng.IntN(len(known))], album, true
 }
 
-// createAlbum makes one in which a keeper looks, so that there is always an heir.
+// createAlbum creates an album that a keeper may view, so that the album always has a member who
+// can inherit it.
 func (w *testEnv) createAlbum(b *raftnodetest.Box, n *raftnode.Node, owner ident.AccountID) {
 	id := raftnodetest.SpaceID(fmt.Sprint("album", len(w.sharing.albums)))
 	first, err := n.InitialReplicas(id, owner, 0)
@@ -125,7 +130,8 @@ func (w *testEnv) createAlbum(b *raftnodetest.Box, n *raftnode.Node, owner ident
 	w.proposeAndRecord(b, sharingAction{kind: actionSetRight, album: id, account: owner, right: circlestate.PermissionManage}, circlestate.Command{CreateSpace: &circlestate.SpaceSpec{Space: album, Replicas: first}})
 }
 
-// createLink has a guest make one, or else the owner.
+// createLink creates a share link in the name of the guest by, or in the name of the album's owner
+// if that guest may not manage the album.
 func (w *testEnv) createLink(b *raftnodetest.Box, album circlestate.Space, by ident.AccountID) {
 	if album.PermissionOf(by) < circlestate.PermissionManage {
 		by = album.Owner
@@ -148,7 +154,8 @@ func (w *testEnv) addPhoto(b *raftnodetest.Box, n *raftnode.Node, album ident.Sh
 	}
 }
 
-// proposeAndRecord has a box hand a command in, and notes the deed unless it is sure to have changed nothing.
+// proposeAndRecord proposes a command at a box and records the action, unless the command is
+// certain to have had no effect.
 func (w *testEnv) proposeAndRecord(b *raftnodetest.Box, d sharingAction, c circlestate.Command) {
 	runID, before := b.Generation(), w.splitSideOf(b)
 	n, err := b.RunningNode()
@@ -168,13 +175,13 @@ func (w *testEnv) proposeAndRecord(b *raftnodetest.Box, d sharingAction, c circl
 	w.sharing.actions = append(w.sharing.actions, d)
 }
 
-// splitSideOf says where a box stands just now.
+// splitSideOf returns the side of a split that a box is currently on.
 func (w *testEnv) splitSideOf(b *raftnodetest.Box) splitSide {
 	w.mu.Lock()
 	s := splitSide{box: b.Name, splitCount: w.splitCount, mayBeSplit: w.splitBrain || w.disksRollBack}
 	w.mu.Unlock()
 	if n, err := b.RunningNode(); err == nil && s.mayBeSplit && !w.disksRollBack {
-		_ = n.ViewCircleState(func(v circlestate.View) error { // without a circle it decides nothing
+		_ = n.ViewCircleState(func(v circlestate.View) error { // a box without a circle commits nothing
 			s.hasOwnHistory = len(v.Roster().Members()) == 1
 			return nil
 		})

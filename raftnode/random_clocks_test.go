@@ -12,14 +12,16 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// randomLargeClockOffset draws by how many seconds a clock is wrong that shows 1970, or a year that is long past or far ahead.
+// randomLargeClockOffset returns a random clock error in seconds. The resulting clock shows 1970,
+// or a year far in the past or future.
 func randomLargeClockOffset(rng *rand.Rand) int64 {
 	const year = 365 * 86400
 	return []int64{1 - time.Now().Unix(), -3 * year, year, 40 * year}[rng.IntN(4)]
 }
 
-// TestRandomClocks has the clocks of one to three boxes go far wrong, from the first write on or for a while, also over
-// restarts. Locks last their time and then end; what was removed or replaced stays its 30 days and then goes.
+// TestRandomClocks gives one to three boxes badly wrong clocks, from the first write on or
+// temporarily, and across restarts. Locks must last for their duration and then expire. Deleted
+// files and old versions must be retained for 30 days and then be removed.
 func TestRandomClocks(t *testing.T) {
 	forEachSeed(t, 13, func(t *testing.T, seed uint64) {
 		s := newClockScenario(t, seed)
@@ -45,14 +47,15 @@ func TestRandomClocks(t *testing.T) {
 
 const lockDuration = 2 * time.Minute
 
+// clockScenario is the state of one run of [TestRandomClocks].
 type clockScenario struct {
 	spaceFixture
 	rng          *rand.Rand
-	clockOffsets map[string]int64 // by box
+	clockOffsets map[string]int64 // in seconds, by box name
 	locks        map[string]*lockExpiryWindow
 }
 
-// lockExpiryWindow is between which true times a lock has to end.
+// lockExpiryWindow is the interval of true time in which a lock must expire.
 type lockExpiryWindow struct{ earliest, latest time.Time }
 
 func newClockScenario(t *testing.T, seed uint64) *clockScenario {
@@ -78,7 +81,7 @@ func (s *clockScenario) randomBox() *raftnodetest.Box {
 	return s.circle.AllBoxes()[s.rng.IntN(len(s.circle.AllBoxes()))]
 }
 
-// randomizeClock sets a clock right, or far off.
+// randomizeClock sets a box's clock either to the correct time or to a badly wrong one.
 func (s *clockScenario) randomizeClock(b *raftnodetest.Box) {
 	s.clockOffsets[b.Name] = randomLargeClockOffset(s.rng) * int64(min(s.rng.IntN(3), 1))
 	b.SetClockOffset(s.clockOffsets[b.Name])
@@ -98,7 +101,8 @@ func (s *clockScenario) injectClockFault() {
 	s.startBox(b)
 }
 
-// startBox starts a box. With a wrong clock it cannot know how long ago the last write was: locks may last so much longer.
+// startBox starts a box and extends the expiry windows of the active locks. A box with a wrong
+// clock cannot know how long ago the last write was, so locks may last longer by that amount.
 func (s *clockScenario) startBox(b *raftnodetest.Box) {
 	s.must(b.Start())
 	for _, l := range s.locks {
@@ -108,7 +112,7 @@ func (s *clockScenario) startBox(b *raftnodetest.Box) {
 	}
 }
 
-// replaceLockAndDelete has a file replaced and locked, and another one removed.
+// replaceLockAndDelete overwrites and locks the named file, and deletes another file.
 func (s *clockScenario) replaceLockAndDelete(name string) {
 	s.healAndSync()
 	b := s.randomBox().Name
@@ -121,7 +125,8 @@ func (s *clockScenario) replaceLockAndDelete(name string) {
 	s.locks[name] = &lockExpiryWindow{end.Add(-5 * time.Second), time.Now().Add(lockDuration + 5*time.Second)}
 }
 
-// checkLocks has a stranger write to each file, and asks each replica.
+// checkLocks checks each lock at a random box, both by writing to the file as another user and by
+// listing the locks.
 func (s *clockScenario) checkLocks() {
 	for _, name := range slices.Sorted(maps.Keys(s.locks)) {
 		b, l := s.randomBox().Name, s.locks[name]
@@ -138,6 +143,7 @@ func (s *clockScenario) checkLocks() {
 	}
 }
 
+// checkRetainedCounts checks that every box has want files in the trash and want old versions.
 func (s *clockScenario) checkRetainedCounts(want int) {
 	s.healAndSync()
 	for _, b := range s.circle.AllBoxes() {
@@ -153,7 +159,8 @@ func (s *clockScenario) checkRetainedCounts(want int) {
 	}
 }
 
-// restartOnDay has all boxes be off until a day, and somebody write then.
+// restartOnDay stops all boxes, restarts them with their clocks the given number of days ahead, and
+// commits one write.
 func (s *clockScenario) restartOnDay(day int64) {
 	for _, b := range s.circle.AllBoxes() {
 		b.Stop()

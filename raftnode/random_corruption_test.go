@@ -13,15 +13,16 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// TestRandomRot lets somebody write at the only box of a circle, while one of its files after the other goes
-// bad: when it runs, or is off in any way. After each the states are the very ones of before, and every file is read.
+// TestRandomRot writes at the only box of a circle and corrupts one of its files after another. A
+// corruption occurs while the box is running or after any kind of shutdown. After each one, the
+// states must be exactly as before and every file must be readable.
 func TestRandomRot(t *testing.T) { forEachSeed(t, 50, runCorruptionScenario) }
 
-// corruptionRun is one random run.
+// corruptionRun is the state of one run of [TestRandomRot].
 type corruptionRun struct {
 	*corruptionFixture
 	rng             *rand.Rand
-	earlierContents map[string][]byte // what each state file had earlier
+	earlierContents map[string][]byte // an earlier content of each state file, by path
 }
 
 func runCorruptionScenario(t *testing.T, seed uint64) {
@@ -52,7 +53,8 @@ func runCorruptionScenario(t *testing.T, seed uint64) {
 
 func (s *corruptionRun) pickString(names []string) string { return names[s.rng.IntN(len(names))] }
 
-// makeRandomChanges leaves changes in the second copy, in the state file alone, and in the log alone.
+// makeRandomChanges makes changes so that some are in the backup copy, some only in the state file,
+// and some only in the log.
 func (s *corruptionRun) makeRandomChanges() {
 	s.changeBothStates(s.rng.IntN(8))
 	s.changeBothStates(1 + s.rng.IntN(4))
@@ -82,7 +84,7 @@ func (s *corruptionRun) corruptRandomFile() {
 	case "runs":
 		corruptions[corruption]()
 		s.runScrub()
-		if path != state { // the second copy must be good again at once
+		if path != state { // the backup copy must have been repaired immediately
 			s.corruptionsFor(state, nil)["emptied"]()
 			s.runScrub()
 		}
@@ -98,7 +100,8 @@ func (s *corruptionRun) corruptRandomFile() {
 	time.Sleep(2 * time.Second)
 }
 
-// flipByte changes one byte; most of a file is zeros, which it passes over.
+// flipByte changes one random nonzero byte of a file. Zero bytes are skipped because they make up
+// most of the file.
 func (s *corruptionRun) flipByte(path string) {
 	s.rewriteFile(path, func(b []byte) []byte {
 		at := s.rng.IntN(len(b))

@@ -12,34 +12,37 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// The faults of the two stories. "Apart": at the house that is left, while the other is
-// away; more than that happens to two houses in runOutageEpisode.
+// faultFunc injects one fault at box b. A fault that involves two boxes uses o as the second.
+//
+// The table lists the faults of [TestRandomCircles] (three to five houses) and
+// [TestRandomTwoHouses]. The column "2 apart" lists the faults at the remaining house while the
+// other house is offline. [testEnv.runOutageEpisode] does more to two houses than the table shows.
 //
 //	fault                                                   3–5 houses   2 together   2 apart
-//	one direction between two boxes is cut                      x            x
-//	both directions, a partition, one box alone                 x            x           x
-//	every box is alone, and all go on                           x                        x
-//	flapping: a line that comes and goes                        x            x
-//	delay, loss, duplicates, other order                        x            x
-//	power cut: any of what was not synced is left               x            x           x
-//	power cut within a write: torn at any sector                x            x           x
-//	the power goes everywhere at once                           x            x
-//	kill -9; planned stop                                       x            x           x
-//	a box is paused, and goes on with what it believed          x            x           x
-//	a clock on the wall jumps: days, to 1970, decades ahead     x            x           x
-//	a full disk that later has room                             x            x           x
-//	a disk that lies: no sync happens, then a power cut         x            x
-//	a lost disk; the box returns with its old keys              x
-//	a house burns, is declared gone, another replaces it        x
-//	the leader is called stolen, by all keepers at once         x
-//	a house retires, and another comes before or after it       x            x
-//	a drill: a house plays dead, whoever ordered it dies        x            x
-//	a house burns, is given up by takeover, another follows                              x
-//	a house is given up, wrongly, and comes home                                         x
-//	the same, and it has lost its log                                                    x
+//	a link is cut in one direction                              x            x
+//	a link is cut both ways; a partition; an isolated box       x            x           x
+//	every box is isolated and keeps accepting writes            x                        x
+//	a link flaps                                                x            x
+//	packet delay, loss, duplication and reordering              x            x
+//	power cut: any part of the unsynced data survives           x            x           x
+//	power cut during a write, torn at any sector                x            x           x
+//	power cut in all houses at once                             x            x
+//	kill -9; graceful stop                                      x            x           x
+//	a box is paused and resumes with stale state                x            x           x
+//	a wall clock jumps by days, to 1970 or decades ahead        x            x           x
+//	a disk is temporarily full                                  x            x           x
+//	a disk ignores syncs and then loses power                   x            x
+//	a disk is lost; the box returns with its old keys           x
+//	a house burns, is declared lost and is replaced             x
+//	all keepers declare the leader stolen at once               x
+//	a house retires; another joins before or after              x            x
+//	drill: a house goes offline; the initiator crashes          x            x
+//	a house burns; takeover; another house joins                                         x
+//	a house is wrongly declared lost and rejoins                                         x
+//	the same, and the house has lost its log                                             x
 //
-// Whatever a disk lost that lied or was lost counts as burnt with that house: what was
-// kept in two houses must be whole all the same.
+// Data that a lying or lost disk drops is treated as if that house had burned. Every write that was
+// durable in two houses must still be intact.
 type faultFunc func(w *testEnv, b, o *raftnodetest.Box)
 
 var (
@@ -51,10 +54,10 @@ var (
 		(*testEnv).cutPower, (*testEnv).cutPowerMidWrite, (*testEnv).killBox, (*testEnv).stopGracefully, (*testEnv).pauseBox, (*testEnv).jumpClock, (*testEnv).fillDiskTemporarily,
 	}
 	multiHouseFaults = append([]faultFunc{isolateTwoBoxes, isolateOneBox, isolateAllBoxes, healNetwork, healNetwork, healNetwork}, faultsWhileConnected...)
-	severeFaults     = []faultFunc{(*testEnv).burnAndReplaceHouse, (*testEnv).injectLyingDisk, (*testEnv).injectDiskLoss, (*testEnv).injectLogLoss, (*testEnv).retireAndReplace, (*testEnv).runDrill, (*testEnv).declareLeaderStolen} // each ends in peace
+	severeFaults     = []faultFunc{(*testEnv).burnAndReplaceHouse, (*testEnv).injectLyingDisk, (*testEnv).injectDiskLoss, (*testEnv).injectLogLoss, (*testEnv).retireAndReplace, (*testEnv).runDrill, (*testEnv).declareLeaderStolen} // each waits for recovery
 )
 
-// injectFaults has things go wrong for a while.
+// injectFaults injects a random sequence of faults, including up to two severe ones.
 func (w *testEnv) injectFaults() {
 	severeLeft := w.rng.IntN(3)
 	for range 10 + w.rng.IntN(12) {
@@ -79,7 +82,7 @@ func (w *testEnv) injectRandomFault(fs []faultFunc, b, o *raftnodetest.Box) {
 	fs[w.rng.IntN(len(fs))](w, b, o)
 }
 
-// shutDownRandomly ends a box in one of three ways.
+// shutDownRandomly stops a box by a crash, a graceful stop or a power cut.
 func (w *testEnv) shutDownRandomly(b *raftnodetest.Box) {
 	switch w.rng.IntN(4) {
 	case 0:
@@ -91,7 +94,7 @@ func (w *testEnv) shutDownRandomly(b *raftnodetest.Box) {
 	}
 }
 
-// ensureRunning starts a box that is down, or whose power has gone.
+// ensureRunning starts a box that is stopped or whose disk has lost power.
 func (w *testEnv) ensureRunning(b *raftnodetest.Box) {
 	if b.Node != nil && b.Disk.IsPoweredOff() {
 		b.CutPower()
@@ -104,7 +107,8 @@ func (w *testEnv) ensureRunning(b *raftnodetest.Box) {
 	}
 }
 
-// healAll ends all faults but those of the fires.
+// healAll ends all network and disk faults and starts all remaining boxes. Destroyed boxes stay
+// destroyed.
 func (w *testEnv) healAll() {
 	w.c.Mesh.Heal()
 	w.c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 5 * time.Millisecond})
@@ -130,7 +134,8 @@ func isolateOneBox(w *testEnv, b, _ *raftnodetest.Box) {
 	w.c.Mesh.Partition([]ident.BoxID{b.Key.BoxID()})
 }
 
-// isolateAllBoxes leaves nobody with a majority, for long enough that all know it and go on.
+// isolateAllBoxes isolates every box, for long enough that each notices that it has no majority and
+// continues on its own.
 func isolateAllBoxes(w *testEnv, _, _ *raftnodetest.Box) {
 	var each [][]ident.BoxID
 	for _, b := range w.remainingBoxes() {
@@ -165,7 +170,8 @@ func (w *testEnv) stopGracefully(b, _ *raftnodetest.Box) { w.downThenMaybeRestar
 
 func (w *testEnv) cutPower(b, _ *raftnodetest.Box) { w.downThenMaybeRestart(b, b.CutPower) }
 
-// downThenMaybeRestart starts the box again: at once, soon, or with the next fault.
+// downThenMaybeRestart calls down and then either restarts the box within five seconds or leaves
+// that to a later fault.
 func (w *testEnv) downThenMaybeRestart(b *raftnodetest.Box, down func()) {
 	down()
 	if w.rng.IntN(3) > 0 {
@@ -174,7 +180,7 @@ func (w *testEnv) downThenMaybeRestart(b *raftnodetest.Box, down func()) {
 	}
 }
 
-// cutPowerMidWrite cuts the power within one of the next writes.
+// cutPowerMidWrite cuts the power during one of the box's next disk writes.
 func (w *testEnv) cutPowerMidWrite(b, _ *raftnodetest.Box) {
 	if b.Node == nil {
 		return
@@ -197,16 +203,17 @@ func (w *testEnv) cutPowerEverywhere(_, _ *raftnodetest.Box) {
 	}
 }
 
-// pauseBox has a box neither hear, say nor decide anything for a while, and then go on
-// with what it believed before.
+// pauseBox stops a box from receiving, sending and committing for a while. The box then resumes
+// with its stale view of the circle.
 func (w *testEnv) pauseBox(b, _ *raftnodetest.Box) {
 	if n, err := b.RunningNode(); err == nil {
 		n.PauseLoop(w.randomDuration(15 * time.Second))
 	}
 }
 
-// jumpClock keeps any two boxes of level 1 within 30 days: there a write that is so much younger than an
-// older version of a file ends it.
+// jumpClock sets a box's wall clock to a wrong time. At format level 1 it keeps all clocks within
+// 30 days of each other, because at that level a write that is 30 days newer than an old version of
+// a file expires that version.
 func (w *testEnv) jumpClock(b, _ *raftnodetest.Box) {
 	const days = 86400
 	b.SetClockOffset(w.rng.Int64N(28*days) - 14*days)
@@ -221,7 +228,7 @@ func (w *testEnv) fillDiskTemporarily(b, _ *raftnodetest.Box) {
 	b.Disk.SetFull(false)
 }
 
-// burnAndReplaceHouse burns one house, with all boxes in it, and has a fresh box take its place.
+// burnAndReplaceHouse destroys all boxes of one house and replaces them with one new box.
 func (w *testEnv) burnAndReplaceHouse(old, _ *raftnodetest.Box) {
 	house := slices.DeleteFunc(w.remainingBoxes(), func(b *raftnodetest.Box) bool { return b.House != old.House })
 	for _, b := range house {
@@ -245,8 +252,9 @@ func (w *testEnv) burnAndReplaceHouse(old, _ *raftnodetest.Box) {
 	w.checkInvariants()
 }
 
-// declareLeaderStolen has all keepers declare the running leader of the circle state stolen, in the same instant.
-// The others must go on deciding while it runs. Then a fresh box takes its place.
+// declareLeaderStolen has all keepers declare the running leader of the circle state stolen, in the
+// same instant. The other boxes must keep committing while the stolen box still runs. A new box
+// then replaces it.
 func (w *testEnv) declareLeaderStolen(_, _ *raftnodetest.Box) {
 	w.waitForRecovery("the healing")
 	var leader *raftnodetest.Box
@@ -259,7 +267,7 @@ func (w *testEnv) declareLeaderStolen(_, _ *raftnodetest.Box) {
 		return leader != nil, nil
 	})
 	w.mu.Lock()
-	w.destroyed[leader.Name] = true // people stop using it
+	w.destroyed[leader.Name] = true // users stop using the box
 	w.mu.Unlock()
 	if err := w.c.DeclareStolen(w.ctx, leader.Name); err != nil {
 		w.Fatalf("declare %s stolen: %v", leader.Name, err)
@@ -279,8 +287,8 @@ func (w *testEnv) declareLeaderStolen(_, _ *raftnodetest.Box) {
 	w.checkInvariants()
 }
 
-// retireAndReplace has a box leave by its own word, while people use it; then its disk is wiped.
-// Nothing of it is excused. A fresh box comes before or after it.
+// retireAndReplace has a box retire while users are using it, and then wipes its disk. None of its
+// writes may be lost. A new box joins before or after the retirement.
 func (w *testEnv) retireAndReplace(old, _ *raftnodetest.Box) {
 	w.waitForRecovery("the healing")
 	first := w.rng.IntN(2) == 0
@@ -301,7 +309,8 @@ func (w *testEnv) addSuccessor(old *raftnodetest.Box) {
 	}
 }
 
-// retireAndWipe ends when the box is out of the circle and off.
+// retireAndWipe retires a box and destroys its disk. It returns when the box has left the circle
+// and is off.
 func (w *testEnv) retireAndWipe(b *raftnodetest.Box) {
 	defer w.lockSettings()()
 	if err := b.Retire(w.ctx); err != nil {
@@ -315,8 +324,8 @@ func (w *testEnv) retireAndWipe(b *raftnodetest.Box) {
 	}
 }
 
-// runDrill has a house play dead for a minute, which ends by itself: the box that ordered
-// it may die meanwhile.
+// runDrill takes a house offline for a minute, as a drill does. A drill ends automatically, so the
+// box that started it may crash in the meantime.
 func (w *testEnv) runDrill(b, _ *raftnodetest.Box) {
 	w.waitForCompleteReplicas()
 	for _, o := range w.remainingBoxes() {
@@ -337,7 +346,8 @@ func (w *testEnv) runDrill(b, _ *raftnodetest.Box) {
 	w.checkInvariants()
 }
 
-// waitForCompleteReplicas waits until the circle is whole: no drill begins before that.
+// waitForCompleteReplicas waits until all replicas of the space are complete. A drill never starts
+// before that.
 func (w *testEnv) waitForCompleteReplicas() {
 	waitUntilOK(w.T, w.ctx, "complete", func() (bool, error) { return w.c.AllReplicasComplete(w.ctx, w.space) })
 }
@@ -351,19 +361,19 @@ func (w *testEnv) destroyBox(b *raftnodetest.Box) {
 	}
 }
 
-// waitForRecovery waits until three houses have everything.
+// waitForRecovery waits until the space has three voters and all its replicas are complete.
 func (w *testEnv) waitForRecovery(after string) {
 	waitForVoterCount(w.T, w.ctx, w.c, w.space, 3)
 	waitUntilOK(w.T, w.ctx, "complete after "+after, func() (bool, error) { return w.c.AllReplicasComplete(w.ctx, w.space) })
 }
 
-// injectLyingDisk has a disk say that it synced for a while, and then loses the power. The
-// box may find out or not. Until it is whole again, the others go on undisturbed: with
-// that house they are short of one already.
+// injectLyingDisk has a disk acknowledge syncs without performing them for a while, and then cuts
+// its power. The box may or may not notice the loss. No other fault is injected until the box has
+// recovered, because the circle is already short of that house.
 //
-// A shard whose log lost its end there begins anew under another number, found at the
-// start or by the leader's word. Disks lie only with -lies, as in make night-seeds, until
-// many seeds have shown that this is all.
+// A replica that lost the end of its log restarts under a new replica ID, either when the box
+// starts or when the leader reports the loss. This fault runs only with the -lies flag, as in "make
+// night-seeds", until many seeds have shown that no other case exists.
 func (w *testEnv) injectLyingDisk(b, _ *raftnodetest.Box) {
 	if !*lyingDisksFlag {
 		return
@@ -382,25 +392,25 @@ func (w *testEnv) dropSyncsThenCutPower(b *raftnodetest.Box) {
 	b.CutPower()
 	time.Sleep(w.randomDuration(10 * time.Second))
 	w.ensureRunning(b)
-	time.Sleep(10 * time.Second) // it reads again what it wrote last
+	time.Sleep(10 * time.Second) // the box verifies its most recent writes
 }
 
-// excuseLocalWrites excuses what the box has kept alone so far.
+// excuseLocalWrites allows the loss of all writes so far that were durable only at this box.
 func (w *testEnv) excuseLocalWrites(b *raftnodetest.Box) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.lastLossyRun[b.Name] = b.Generation()
 }
 
-// injectLogLoss has a box lose what it noted last, and nothing else. Nothing that anybody was told is excused.
+// injectLogLoss has a box lose its Raft log and nothing else. No acknowledged write may be lost.
 func (w *testEnv) injectLogLoss(b, _ *raftnodetest.Box) {
 	w.waitForRecovery("the healing")
 	w.cutPowerAndLoseLog(b)
 	w.waitForRecovery("the lost log")
 }
 
-// cutPowerAndLoseLog has the power go, and the raft log with it; it may go again, there or elsewhere, while the
-// box is given a new place.
+// cutPowerAndLoseLog cuts a box's power and deletes its Raft log. While the box gets its new
+// replica, the power may fail again there or at another box.
 func (w *testEnv) cutPowerAndLoseLog(b *raftnodetest.Box) {
 	b.CutPower()
 	if err := b.DeleteLog(); err != nil {
@@ -416,8 +426,8 @@ func (w *testEnv) cutPowerAndLoseLog(b *raftnodetest.Box) {
 	w.healAll()
 }
 
-// injectDiskLoss has a box come back with an empty disk and its old keys. It was promised
-// much, and knows nothing of it. Its keepers declare it gone and let it in again.
+// injectDiskLoss restarts a box with an empty disk and its old keys. Its peers still count on data
+// that the box knows nothing about. The keepers declare the box lost and admit it again.
 func (w *testEnv) injectDiskLoss(b, _ *raftnodetest.Box) {
 	w.waitForRecovery("the healing")
 	w.excuseLocalWrites(b)

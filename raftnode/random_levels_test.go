@@ -13,22 +13,26 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// Every random story begins at level 1, and each box is updated at a moment of its own, whatever
-// else goes on: so the switch meets journals, snapshots, takeovers, and branches of which one has risen.
+// Every random scenario starts at format level 1, and each box is upgraded at its own random time,
+// independently of the faults. The switch to level 2 therefore coincides with journals, snapshots,
+// takeovers, and branches of which only one has been upgraded.
 
-// upgradeState is what a world knows of that.
+// upgradeState is the part of a [testEnv] that supports the upgrade to format level 2 and its
+// checks.
 type upgradeState struct {
-	settingsLock    chan struct{} // holds a token while somebody changes the settings of a box
-	listingByDigest sync.Map      // catalog.Digest → the list that it stood for
+	settingsLock    chan struct{} // holds a token while a goroutine changes a box's settings
+	listingByDigest sync.Map      // maps a catalog.Digest to a hash of the listing seen with it
 }
 
-// lockSettings keeps updates from changing settings until the function that it returns is called.
+// lockSettings prevents the rolling upgrade from changing box settings until the returned function
+// is called.
 func (w *testEnv) lockSettings() (unlock func()) {
 	w.upgrade.settingsLock <- struct{}{}
 	return func() { <-w.upgrade.settingsLock }
 }
 
-// runRollingUpgrade has boxes say that they read level 2, each within span from now, until people go home.
+// runRollingUpgrade has each box report that it reads format level 2, at a random time within span.
+// It runs until the workers are stopped.
 func (w *testEnv) runRollingUpgrade(rng *rand.Rand, span time.Duration) {
 	span = time.Duration(1 + rng.Int64N(int64(span)))
 	began, at := time.Now(), map[string]time.Duration{}
@@ -48,7 +52,8 @@ func (w *testEnv) runRollingUpgrade(rng *rand.Rand, span time.Duration) {
 	}
 }
 
-// reportLevel2 tries once to have a box say that it reads level 2, and reports whether its circle has risen.
+// reportLevel2 tries once to have a box report that it reads format level 2. It returns whether the
+// box sees its circle at level 2.
 func (w *testEnv) reportLevel2(b *raftnodetest.Box) (upgraded bool) {
 	defer w.lockSettings()()
 	n, err := b.RunningNode()
@@ -56,7 +61,7 @@ func (w *testEnv) reportLevel2(b *raftnodetest.Box) (upgraded bool) {
 		return false
 	}
 	settings := circlestate.BoxSettings{SupportedLevel: 2}
-	_ = n.ViewCircleState(func(v circlestate.View) error { // without a circle there is nobody to tell
+	_ = n.ViewCircleState(func(v circlestate.View) error { // a box without a circle has nothing to report
 		settings = v.BoxSettings(b.Key.BoxID())
 		return nil
 	})
@@ -64,12 +69,13 @@ func (w *testEnv) reportLevel2(b *raftnodetest.Box) (upgraded bool) {
 		settings.SupportedLevel = 2
 		ctx, end := context.WithTimeout(w.ctx, 2*time.Second)
 		defer end()
-		_, _ = n.ProposeCommand(ctx, circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: settings}}) // or next time
+		_, _ = n.ProposeCommand(ctx, circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: settings}}) // a failure is retried on the next call
 	}
 	return n.Level() == 2
 }
 
-// upgradeAll updates the boxes that are left, and reports whether the space has switched at all of them.
+// upgradeAll tries to upgrade all remaining boxes, and reports whether the space has finished
+// converting to level 2 at all of them.
 func (w *testEnv) upgradeAll() (all bool, err error) {
 	all = true
 	for _, b := range w.remainingBoxes() {
@@ -79,7 +85,8 @@ func (w *testEnv) upgradeAll() (all bool, err error) {
 	return all, nil
 }
 
-// isUpgraded reports whether every box has known the circle at level 2: no branch of level 1 can follow.
+// isUpgraded reports whether all boxes have seen the circle at format level 2. From then on no
+// level 1 branch can appear.
 func (w *testEnv) isUpgraded() bool {
 	all := !slices.ContainsFunc(w.remainingBoxes(), func(b *raftnodetest.Box) bool {
 		n, err := b.RunningNode()
@@ -91,19 +98,21 @@ func (w *testEnv) isUpgraded() bool {
 	return w.upgraded
 }
 
-// pickPermanentName draws the name of a file that nobody removes, as a box spells it. Two of them become one at
-// the switch, and one becomes two.
+// pickPermanentName picks the name of a file that is never deleted, in the spelling that the box
+// uses for it. The upgrade to level 2 makes two of the names equivalent, and makes two equivalent
+// names distinct.
 func (w *testEnv) pickPermanentName(ctx context.Context, rng *rand.Rand, b *raftnodetest.Box) string {
 	name := []string{"k0", "k1", "Maße", "Masse", "ılık", "ilik"}[rng.IntN(6)]
 	if n, err := b.RunningNode(); err == nil {
-		if e, _ := n.Space(w.space).LookupName(ctx, "", name); e != nil { // without an answer it may stand beside
+		if e, _ := n.Space(w.space).LookupName(ctx, "", name); e != nil { // without an answer, the write may become a conflict copy
 			return e.Name
 		}
 	}
 	return name
 }
 
-// putConditional saves a file under the condition that it is as it was seen. A yes counts like any other.
+// putConditional writes a file on the condition that it is unchanged since it was read. An
+// acknowledged write is recorded like any other.
 func (w *testEnv) putConditional(ctx context.Context, b *raftnodetest.Box, name string, n int) {
 	text, runID := contentForOp(n, false), b.Generation()
 	op, err := b.PreparePut(ctx, w.space, name, []byte(text))
@@ -122,15 +131,16 @@ func (w *testEnv) putConditional(ctx context.Context, b *raftnodetest.Box, name 
 	}
 }
 
-// purgeLargeFile removes a large file for good, which has boxes with little room clear their garbage at once.
-// Every other time the same bytes are saved again meanwhile, somewhere.
+// purgeLargeFile writes a large file and deletes it permanently, which makes boxes with little free
+// space collect garbage immediately. Half of the time it then writes the same content again at a
+// random box.
 func (w *testEnv) purgeLargeFile(ctx context.Context, rng *rand.Rand, b *raftnodetest.Box, n int) {
 	name := fmt.Sprint("junk", n)
 	node, err := b.RunningNode()
 	if err != nil || node.Level() < 2 {
 		return
 	}
-	_, _, _ = b.Put(ctx, w.space, name, []byte(contentForOp(n, true))) // nothing is promised of it
+	_, _, _ = b.Put(ctx, w.space, name, []byte(contentForOp(n, true))) // this write is not recorded or checked
 	_, _, _ = b.Remove(ctx, w.space, name)
 	rows, _ := node.Space(w.space).ListTrash(ctx, "", 10)
 	if i := slices.IndexFunc(rows, func(r catalog.TrashEntry) bool { return r.Entry.Name == name }); i >= 0 {
@@ -141,7 +151,8 @@ func (w *testEnv) purgeLargeFile(ctx context.Context, rng *rand.Rand, b *raftnod
 	}
 }
 
-// checkAckedWritesVisible guards that nothing which got a yes, and which nobody removed, is among the removed.
+// checkAckedWritesVisible checks that every acknowledged write that no user deleted is in a folder
+// and not in the trash.
 func (w *testEnv) checkAckedWritesVisible() {
 	seen, err := w.visibleVersions(w.ctx, w.remainingBoxes()[0])
 	if err != nil {
@@ -156,17 +167,18 @@ func (w *testEnv) checkAckedWritesVisible() {
 	}
 }
 
-// checkDigestIdentifiesListing guards that a digest never stands for two lists, at any box and either level.
+// checkDigestIdentifiesListing checks that a folder digest never stands for two different listings,
+// at any box and at either format level.
 func (w *testEnv) checkDigestIdentifiesListing(ctx context.Context, b *raftnodetest.Box) {
 	n, err := b.RunningNode()
 	if err != nil {
 		return
 	}
 	began := time.Now()
-	before, _ := b.Stat(ctx, w.space, "") // without an answer it has no digest
+	before, _ := b.Stat(ctx, w.space, "") // on error the digest is zero
 	list, err := n.Space(w.space).List(ctx, "", "", 1000)
 	after, _ := b.Stat(ctx, w.space, "")
-	if err != nil || before.Digest != after.Digest || after.Digest == (catalog.Digest{}) || time.Since(began) > 0 { // else other boxes answered
+	if err != nil || before.Digest != after.Digest || after.Digest == (catalog.Digest{}) || time.Since(began) > 0 { // elapsed time means that other boxes answered
 		return
 	}
 	var sum catalog.Digest

@@ -14,9 +14,10 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// TestRandomMarriages has a circle of one to three houses join another while people write files and records, plugs
-// are pulled, lines break and a box stays away. With every other seed the two are the sides of a parting, and
-// either may be the one that comes. Afterwards every house has all that anybody was told yes to.
+// TestRandomMarriages merges a circle of one to three houses into another circle while users write
+// files and change the circle state. Meanwhile the power fails, links break and one box stays
+// offline. For even seeds the two circles are the sides of an earlier circle split, and either may
+// be the one that joins. Afterwards every house must have every acknowledged write.
 func TestRandomMarriages(t *testing.T) {
 	forEachSeed(t, 4, func(t *testing.T, seed uint64) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
@@ -34,8 +35,9 @@ func TestRandomMarriages(t *testing.T) {
 	})
 }
 
-// TestCircleMerge_SharedSpaceIgnoresFormerVoters: the one holder that stayed is switched off from before the parting until
-// after the marriage. The two boxes that it counts as voters are in the circle again, but their replicas are not.
+// TestCircleMerge_SharedSpaceIgnoresFormerVoters splits a circle and merges it again, while the
+// only holder of a space on the staying side is switched off throughout. The two boxes that this
+// holder still counts as voters are back in the circle, but their old replicas are not.
 func TestCircleMerge_SharedSpaceIgnoresFormerVoters(t *testing.T) {
 	withCircle(t, []string{"a", "b", "c", "d", "e"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 5)
@@ -60,7 +62,7 @@ func TestCircleMerge_SharedSpaceIgnoresFormerVoters(t *testing.T) {
 		waitUntil(t, ctx, "parted", func() bool {
 			if !m.isSplit() {
 				time.Sleep(5 * time.Second)
-				_ = m.stayingBoxes[0].SignSplit(ctx, m.movingBoxes, m.stayingBoxes) // it may be signed already
+				_ = m.stayingBoxes[0].SignSplit(ctx, m.movingBoxes, m.stayingBoxes) // the split may already be signed
 			}
 			return m.isSplit()
 		})
@@ -78,7 +80,8 @@ func TestCircleMerge_SharedSpaceIgnoresFormerVoters(t *testing.T) {
 	})
 }
 
-// mergeWithoutFaults has those who are going come, and nothing goes wrong.
+// mergeWithoutFaults merges the circle of the moving boxes into that of the staying boxes, with no
+// faults.
 func (m *mergeScenario) mergeWithoutFaults() {
 	waitUntil(m.T, m.ctx, "closed", func() bool {
 		closed, _ := m.movingBoxes[0].AdvanceMerge(m.ctx, m.stayingBoxes[0], m.movingBoxes)
@@ -92,11 +95,12 @@ func (m *mergeScenario) mergeWithoutFaults() {
 	}
 }
 
-// mergeScenario is one run. Those who are going come into the circle of those who are staying.
+// mergeScenario is the state of one run of [TestRandomMarriages]. The moving boxes join the circle
+// of the staying boxes.
 type mergeScenario struct {
 	*splitScenario
-	writableSpaces map[*raftnodetest.Box][]ident.ShardID // where people at a box write
-	appPasswords   map[string]ident.AccountID            // that were made; guarded by mu
+	writableSpaces map[*raftnodetest.Box][]ident.ShardID // the spaces that users write to at each box
+	appPasswords   map[string]ident.AccountID            // the account of each app password created; guarded by mu
 }
 
 func newMergeScenario(t *testing.T, ctx context.Context, seed uint64) *mergeScenario {
@@ -115,7 +119,7 @@ func newMergeScenario(t *testing.T, ctx context.Context, seed uint64) *mergeScen
 	return m
 }
 
-// bootstrapCircle begins a circle.
+// bootstrapCircle creates a new circle with the given number of houses and returns its boxes.
 func (m *mergeScenario) bootstrapCircle(first string, houses int) (side []*raftnodetest.Box) {
 	var inviter *raftnodetest.Box
 	for i := range houses {
@@ -159,7 +163,8 @@ func (m *mergeScenario) setUpFromSplit(t *testing.T, ctx context.Context, seed u
 	m.circle.Mesh.Heal()
 }
 
-// startUserWork has somebody at each box put files and make passwords for programs, until stop is called.
+// startUserWork starts a user at each box who writes files and creates app passwords until stop is
+// called.
 func (m *mergeScenario) startUserWork(seed uint64) (stop func()) {
 	ctx, end := context.WithCancel(m.ctx)
 	var users sync.WaitGroup
@@ -193,7 +198,8 @@ func (m *mergeScenario) writeFileAndAppPassword(ctx context.Context, b *raftnode
 	}
 }
 
-// injectPartitionOrPowerCut is shake, or a line that is down for a while.
+// injectPartitionOrPowerCut may partition a random box for a while or cut its power, and then
+// pauses briefly.
 func (m *mergeScenario) injectPartitionOrPowerCut() {
 	if all := m.circle.RunningBoxes(); m.rng.IntN(3) == 0 {
 		m.circle.Mesh.Partition([]ident.BoxID{all[m.rng.IntN(len(all))].Key.BoxID()})
@@ -205,7 +211,8 @@ func (m *mergeScenario) injectPartitionOrPowerCut() {
 	time.Sleep(time.Duration(m.rng.IntN(2_000)) * time.Millisecond)
 }
 
-// retryStep takes a step until it is done, the first time perhaps with a power cut in the middle.
+// retryStep repeats a step until it succeeds. The first attempt may be interrupted by a power cut
+// at the box.
 func (m *mergeScenario) retryStep(what string, at *raftnodetest.Box, step func(context.Context) error) {
 	at.AllowFailure()
 	for attempt := 0; ; attempt++ {
@@ -226,7 +233,9 @@ func (m *mergeScenario) retryStep(what string, at *raftnodetest.Box, step func(c
 	}
 }
 
-// transferCircleState has the records closed and taken. It returns a box that has heard nothing of it, nil where all are needed.
+// transferCircleState freezes the circle state of the joining circle and hands it to the other
+// circle. It returns a box that was offline throughout, or nil if all boxes are needed for a
+// quorum.
 func (m *mergeScenario) transferCircleState() (offline *raftnodetest.Box) {
 	applicant, inviter := m.movingBoxes[0], m.stayingBoxes[m.rng.IntN(len(m.stayingBoxes))]
 	if len(m.movingBoxes) > 2 {
@@ -243,7 +252,8 @@ func (m *mergeScenario) transferCircleState() (offline *raftnodetest.Box) {
 	return offline
 }
 
-// moveAllBoxes has the boxes come one by one, and the one that was away last.
+// moveAllBoxes moves the joining boxes into the other circle one at a time. The box that was
+// offline moves last.
 func (m *mergeScenario) moveAllBoxes(offline *raftnodetest.Box) {
 	var into ident.CircleID
 	waitUntil(m.T, m.ctx, "a circle", func() bool { into = m.stayingBoxes[0].CircleID(); return into != "" })
@@ -273,11 +283,12 @@ func (m *mergeScenario) moveAllBoxes(offline *raftnodetest.Box) {
 	}
 }
 
-// checkMergedCircle wants every house to read every file, every space in as many houses as it asks for, and no branch left.
+// checkMergedCircle checks that every house can read every file, that every space has as many
+// copies as it asks for, and that no branch is left.
 func (m *mergeScenario) checkMergedCircle() {
 	all := m.circle.AllBoxes()
 	for _, b := range all {
-		for i := 0; i < 300 && len(branchFilesAt(m.T, b)) > 0; i++ { // a box without a replica compares every two minutes
+		for i := 0; i < 300 && len(branchFilesAt(m.T, b)) > 0; i++ { // a box without a replica compares its branch every two minutes
 			time.Sleep(time.Second)
 		}
 		waitUntil(m.T, m.ctx, "the branches of "+b.Name+" are home", func() bool { return len(branchFilesAt(m.T, b)) == 0 })

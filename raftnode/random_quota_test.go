@@ -11,8 +11,9 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// TestRandomRoom is the story of TestRandomCircles in which, between the other faults, keepers give less room and
-// more, to all or to one person, and disks fill up. No box takes what it may not; all other promises hold.
+// TestRandomRoom is the scenario of [TestRandomCircles] with additional faults. Keepers lower and
+// raise the quota of a box or of one user, and disks fill up. No box may exceed its quota, and all
+// other guarantees must hold.
 func TestRandomRoom(t *testing.T) {
 	forEachSeed(t, 4, func(t *testing.T, seed uint64) {
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Minute)
@@ -37,7 +38,8 @@ func TestRandomRoom(t *testing.T) {
 
 var quotaFaults = []faultFunc{(*testEnv).lowerBoxQuota, (*testEnv).lowerBoxQuota, (*testEnv).limitUserQuota, (*testEnv).removeQuotas, (*testEnv).shrinkFreeSpace}
 
-// runLargeFileWriter is somebody whose files all have chunks.
+// runLargeFileWriter writes files that are large enough to have chunks, until the workers are
+// stopped.
 func (w *testEnv) runLargeFileWriter(rng *rand.Rand) {
 	for n := 1_000_000; ; n++ {
 		select {
@@ -51,7 +53,8 @@ func (w *testEnv) runLargeFileWriter(rng *rand.Rand) {
 	}
 }
 
-// changeSettings has a keeper change the settings of a box, and reports whether the box knows of it.
+// changeSettings changes the settings of a box and reports whether the box has confirmed the
+// change.
 func (w *testEnv) changeSettings(b *raftnodetest.Box, change func(*circlestate.BoxSettings)) bool {
 	defer w.lockSettings()()
 	ctx, end := context.WithTimeout(w.ctx, 15*time.Second)
@@ -59,7 +62,7 @@ func (w *testEnv) changeSettings(b *raftnodetest.Box, change func(*circlestate.B
 	return b.UpdateSettings(ctx, change) == nil
 }
 
-// randomLimitNearUsage draws a bound somewhere about what a box has.
+// randomLimitNearUsage returns a random quota, in bytes, that is close to a box's current usage.
 func (w *testEnv) randomLimitNearUsage(b *raftnodetest.Box) int64 {
 	_, used := b.Chunks.Usage()
 	return 1 + used/2 + w.rng.Int64N(used+100_000)
@@ -88,9 +91,10 @@ func (w *testEnv) shrinkFreeSpace(b, _ *raftnodetest.Box) {
 	time.Sleep(w.randomDuration(20 * time.Second))
 }
 
-// checkStaysWithinQuota guards that a box whose keeper has nothing there grows no further than it may.
+// checkStaysWithinQuota checks that a box does not grow beyond its quota. The box must not store
+// any files of its own keeper.
 func (w *testEnv) checkStaysWithinQuota(b *raftnodetest.Box, limit int64) {
-	time.Sleep(time.Second) // what was let in before
+	time.Sleep(time.Second) // lets the chunks that were already admitted arrive
 	_, previous := b.Chunks.Usage()
 	for range 15 {
 		time.Sleep(time.Second)

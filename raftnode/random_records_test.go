@@ -13,18 +13,20 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// Once a random story has risen to level 2, a visitor of a site writes each record twice, at any two boxes, and the
-// second time without having seen the first: the same bytes, as a browser that tries another house, or a change of mind.
+// Once a random scenario has reached format level 2, a simulated visitor of a site writes each
+// record twice, at two random boxes. The second write is made without having seen the first. It
+// either repeats the same bytes, like a browser that retries at another house, or has new content,
+// like a visitor who changes their mind.
 
-// recordWritePair is what the visitor was told of one record.
+// recordWritePair holds the results of the two writes of one record.
 type recordWritePair struct {
 	name  string
-	acked []ackedWrite // in their order
-	// ordered says that one log has decided both, one after the other.
+	acked []ackedWrite // the acknowledged writes, in order
+	// ordered is true if both writes were committed in the same log, one after the other.
 	ordered bool
 }
 
-// runSiteVisitor goes on until people go home.
+// runSiteVisitor writes records until the workers are stopped.
 func (w *testEnv) runSiteVisitor(rng *rand.Rand) {
 	for n := 0; ; n++ {
 		select {
@@ -53,7 +55,7 @@ func (w *testEnv) writeRecordTwice(name string, at []*raftnodetest.Box, texts []
 		op.LastWriterWins, op.Node, op.BaseWrite = true, catalog.Root, catalog.WriteID{}
 		out, copies, err := n.Space(w.space).Write(ctx, b.Account, op, 0)
 		if err != nil || b.Generation() != runID || runID%2 == 0 {
-			continue // nobody was told anything
+			continue // the write was not acknowledged
 		}
 		if out.Status != catalog.Done {
 			w.Errorf("record %s at %s: %v", name, b.Name, out.Status)
@@ -66,7 +68,8 @@ func (w *testEnv) writeRecordTwice(name string, at []*raftnodetest.Box, texts []
 	return r
 }
 
-// checkRecords guards that each record is there once, with all that was answered among its versions, and that the later change counts.
+// checkRecords checks that each record exists once, that its versions include every acknowledged
+// write, and that the later write is the current version.
 func (w *testEnv) checkRecords() {
 	s := w.remainingBoxes()[0].Node.Space(w.space)
 	for _, r := range w.recordWrites {

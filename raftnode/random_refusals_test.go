@@ -17,11 +17,13 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// simulatedNoticeHour makes 30 days pass in 18 seconds.
+// simulatedNoticeHour is the length of one hour of a notice period in these tests. It makes 30 days
+// pass in 18 seconds.
 const simulatedNoticeHour = 25 * time.Millisecond
 
-// TestRandomRefusals has keepers refuse the owner of a space and think better of it, while things go wrong, clocks jump
-// and the circle rises to level 2. One of them stays willing, and nothing is lost. In the end all may refuse.
+// TestRandomRefusals has keepers refuse to host the owner of a space and later withdraw their
+// refusals. Meanwhile faults occur, clocks jump and the circle is upgraded to level 2. One keeper
+// never refuses, so nothing may be lost. For odd seeds, all keepers refuse at the end.
 func TestRandomRefusals(t *testing.T) {
 	forEachSeed(t, 13, func(t *testing.T, seed uint64) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
@@ -43,13 +45,15 @@ func TestRandomRefusals(t *testing.T) {
 	})
 }
 
-// allSpacesHaveWillingHolder is the promise to people, for any story that has healed: each space is whole at a willing box, if one
-// has room. A box counts as having room unless its keeper has set a bound.
+// allSpacesHaveWillingHolder reports whether each space has a complete replica at a box that is
+// willing to host it, provided that such a box has free space. This is the guarantee to users after
+// any scenario has healed. A box counts as having free space unless its keeper has set a quota.
 func (w *testEnv) allSpacesHaveWillingHolder() (bool, error) {
 	return circleHasWillingHolders(w.ctx, w.remainingBoxes()[0])
 }
 
-// circleHasWillingHolders is that for the circle of a box.
+// circleHasWillingHolders is like [testEnv.allSpacesHaveWillingHolder] for the circle of the given
+// box.
 func circleHasWillingHolders(ctx context.Context, at *raftnodetest.Box) (bool, error) {
 	willing := map[ident.ShardID][]ident.BoxID{}
 	err := at.Node.ViewCircleState(func(v circlestate.View) error {
@@ -86,26 +90,29 @@ func circleHasWillingHolders(ctx context.Context, at *raftnodetest.Box) (bool, e
 	return len(willing) == 0, err
 }
 
-// refusalMonitor is what keepers have said of the owner of a world's space, by the true clock. It holds every change of the
-// placement against that. Its refuse, tick and read are faults for any story.
+// refusalMonitor records, in true time, which keepers have refused the owner of a [testEnv]'s
+// space. It checks every change of the space's placement against those records. Any scenario can
+// use its methods refuseOwner, withdrawRefusal and markNoticeRead as faults.
 type refusalMonitor struct {
 	*testEnv
 	noticeHourLength time.Duration
 	owner            ident.AccountID
 	stopMonitor      func()
 
-	monitorMu     sync.Mutex // guards what follows
+	monitorMu     sync.Mutex // guards the fields below
 	refusalByBox  map[ident.BoxID]*refusalRecord
 	lastPlacement circlestate.Placement
 }
 
-// refusalRecord has the earliest moments at which the circle can have heard of something.
+// refusalRecord holds the earliest times at which the circle can have learned that a refusal was
+// made and that it was read.
 type refusalRecord struct {
 	refusedAt, readAt time.Time
-	writesBefore      int // writes before it
+	writesBefore      int // the number of writes acknowledged before the refusal
 }
 
-// startRefusalMonitor looks at the placement until end is called.
+// startRefusalMonitor returns a monitor that polls the placement until its stopMonitor function is
+// called.
 func (w *testEnv) startRefusalMonitor(hour time.Duration) *refusalMonitor {
 	r := &refusalMonitor{testEnv: w, noticeHourLength: hour, owner: spaceRecordAt(w.T, w.remainingBoxes()[0], w.space).Owner, refusalByBox: map[ident.BoxID]*refusalRecord{}}
 	ctx, cancel := context.WithCancel(w.ctx)
@@ -138,7 +145,8 @@ func (r *refusalMonitor) runRandomRefusals(neverRefuses *raftnodetest.Box) {
 	}
 }
 
-// refuseEverywhereAndReset lets the notice for the last copy run out, and the space begin anew.
+// refuseEverywhereAndReset has every keeper refuse the space, waits until the notice period of the
+// last copy has ended, and resets the space.
 func (r *refusalMonitor) refuseEverywhereAndReset() {
 	for _, b := range r.remainingBoxes() {
 		r.refuseOwner(b)
@@ -166,13 +174,14 @@ func (r *refusalMonitor) refuseEverywhereAndReset() {
 		}
 		return r.allSpacesHaveWillingHolder()
 	})
-	// A box that has seen more than the empty space has refuses to answer for half a minute.
+	// A box that has served more than the empty space contains refuses reads for half a minute.
 	time.Sleep(time.Minute)
 	mustPut(r.T, r.ctx, r.randomBox(), r.space, "k0", patternBytes(100_000))
 	mustGet(r.T, r.ctx, r.randomBox(), r.space, "k0", patternBytes(100_000))
 }
 
-// resetLostAlbums does for the person's albums, which all have refused too, what was done for the space.
+// resetLostAlbums resets the owner's albums, which are lost too because all keepers have refused
+// them.
 func (r *refusalMonitor) resetLostAlbums(b *raftnodetest.Box) error {
 	var lost []ident.ShardID
 	err := b.Node.ViewCircleState(func(v circlestate.View) error {
@@ -208,7 +217,7 @@ func (r *refusalMonitor) withdrawRefusal(b *raftnodetest.Box) {
 	}
 }
 
-// markNoticeRead has the person read of the refusal of a box, at any house.
+// markNoticeRead has the owner read the refusal of box b, at a random box.
 func (r *refusalMonitor) markNoticeRead(b *raftnodetest.Box) {
 	r.updateRefusalRecord(b, func(old *refusalRecord) *refusalRecord {
 		if old != nil && old.readAt.IsZero() {
@@ -219,7 +228,7 @@ func (r *refusalMonitor) markNoticeRead(b *raftnodetest.Box) {
 	if n, err := r.randomBox().RunningNode(); err == nil {
 		ctx, end := context.WithTimeout(r.ctx, 2*time.Second)
 		defer end()
-		_, _ = n.ProposeCommand(ctx, circlestate.Command{MarkNoticeRead: &circlestate.MarkNoticeRead{Box: b.Key.BoxID(), Account: r.owner}}) // or not
+		_, _ = n.ProposeCommand(ctx, circlestate.Command{MarkNoticeRead: &circlestate.MarkNoticeRead{Box: b.Key.BoxID(), Account: r.owner}}) // the command may fail
 	}
 }
 
@@ -230,7 +239,8 @@ func (r *refusalMonitor) setRefusalList(b *raftnodetest.Box, refuses ...ident.Ac
 	return b.UpdateSettings(ctx, func(s *circlestate.BoxSettings) { s.RefusedAccounts = refuses }) == nil
 }
 
-// updateRefusalRecord changes what is known of a box, after all that happened before was judged.
+// updateRefusalRecord checks the placement changes so far and then applies change to the record of
+// a box.
 func (r *refusalMonitor) updateRefusalRecord(b *raftnodetest.Box, change func(*refusalRecord) *refusalRecord) {
 	r.pollPlacements()
 	r.monitorMu.Lock()
@@ -238,11 +248,11 @@ func (r *refusalMonitor) updateRefusalRecord(b *raftnodetest.Box, change func(*r
 	r.refusalByBox[b.Key.BoxID()] = change(r.refusalByBox[b.Key.BoxID()])
 }
 
-// pollPlacements judges the newest placement that any box knows.
+// pollPlacements checks the newest placement that any running box knows.
 func (r *refusalMonitor) pollPlacements() {
 	for _, b := range r.remainingBoxes() {
 		if n, err := b.RunningNode(); err == nil {
-			_ = n.ViewCircleState(func(v circlestate.View) error { // it may be going down
+			_ = n.ViewCircleState(func(v circlestate.View) error { // the box may be shutting down
 				r.checkPlacementChange(v)
 				return nil
 			})
@@ -250,7 +260,8 @@ func (r *refusalMonitor) pollPlacements() {
 	}
 }
 
-// checkPlacementChange guards that a refused copy goes only when its notice is over, or two willing houses have the bytes of all.
+// checkPlacementChange checks that a refused copy is evicted only after its notice period has
+// ended, or when two willing houses have the chunks of all writes.
 func (r *refusalMonitor) checkPlacementChange(v circlestate.View) {
 	r.monitorMu.Lock()
 	defer r.monitorMu.Unlock()
@@ -283,7 +294,8 @@ func (r *refusalMonitor) isNoticeOver(n *refusalRecord) bool {
 	return time.Since(n.refusedAt) >= 90*24*r.noticeHourLength || !n.readAt.IsZero() && time.Since(n.readAt) >= 30*24*r.noticeHourLength
 }
 
-// countHousesWithWrites counts the houses of a placement on whose disks are the bytes of the first writes.
+// countHousesWithWrites counts the houses of a placement whose disks have the chunks of the first
+// acknowledged writes. The parameter writes is their number.
 func (r *refusalMonitor) countHousesWithWrites(p circlestate.Placement, writes int) int {
 	r.mu.Lock()
 	acked := slices.Clone(r.ackedWrites[:writes])

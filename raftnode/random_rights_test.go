@@ -10,9 +10,11 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// The model of who may do what. It knows no trails: only what was asked, when, where, and what was answered.
+// This file is a reference model of access rights. It does not use the change history in the circle
+// state. It knows only which commands were issued, when and at which box, and what the responses
+// were.
 
-// sharingAction is a command that was answered with yes, or not at all.
+// sharingAction is a command that either succeeded or got no response.
 type sharingAction struct {
 	kind     sharingActionKind
 	album    ident.ShardID
@@ -34,18 +36,19 @@ const (
 	actionDropLink
 )
 
-// splitSide is where a deed was done.
+// splitSide identifies the box at which an action was issued and the history that the box was part
+// of.
 type splitSide struct {
 	box           string
 	splitCount    int
 	mayBeSplit    bool // the circle may have two histories
-	hasOwnHistory bool // this box is sure to have one of its own
+	hasOwnHistory bool // this box is certain to have a history of its own
 }
 
-// maxCommandDelay is how long a command without an answer may still be on its way.
+// maxCommandDelay is how long a command that got no response may still take effect.
 const maxCommandDelay = time.Minute
 
-// mayHaveSeen reports whether a deed may have been decided in knowledge of another.
+// mayHaveSeen reports whether d may have been committed in a history that already contained o.
 func (d sharingAction) mayHaveSeen(o sharingAction) bool {
 	if d.hasOwnHistory && o.hasOwnHistory && d.splitCount == o.splitCount && d.box != o.box {
 		return false
@@ -53,7 +56,8 @@ func (d sharingAction) mayHaveSeen(o sharingAction) bool {
 	return !d.ended.Before(o.began) || !d.succeeded && d.ended.Add(maxCommandDelay).After(o.began)
 }
 
-// supersedes reports whether a deed is sure to have been decided in knowledge of another.
+// supersedes reports whether d is certain to have been committed in a history that already
+// contained o.
 func (d sharingAction) supersedes(o sharingAction) bool {
 	oneHistory := !d.mayBeSplit || d.hasOwnHistory && o.hasOwnHistory && d.splitSide == o.splitSide
 	return o.succeeded && o.ended.Before(d.began) && oneHistory
@@ -63,7 +67,7 @@ func (s *sharingLog) filterActions(matches func(sharingAction) bool) []sharingAc
 	return slices.DeleteFunc(slices.Clone(s.actions), func(d sharingAction) bool { return !matches(d) })
 }
 
-// findOutcome reports whether there is such a deed, and one with a yes.
+// findOutcome reports whether any action matches, and whether any matching action succeeded.
 func (s *sharingLog) findOutcome(matches func(sharingAction) bool) (tried, succeeded bool) {
 	all := s.filterActions(matches)
 	return len(all) > 0, slices.ContainsFunc(all, func(d sharingAction) bool { return d.succeeded })
@@ -79,7 +83,8 @@ func (s *sharingLog) rightChanges(album ident.ShardID, account ident.AccountID) 
 	})
 }
 
-// albumsCreatedOnBranch returns the albums that may have begun twice, each time with the first term: again when they came home.
+// albumsCreatedOnBranch returns the albums whose shards may have been created twice, each time
+// starting at the first term. The second creation happens when their branch is merged back.
 func (s *sharingLog) albumsCreatedOnBranch() (shards []string) {
 	for _, a := range s.albums {
 		if made := s.rightChanges(a.ID, a.Owner); len(made) > 0 && made[0].mayBeSplit {
@@ -89,7 +94,8 @@ func (s *sharingLog) albumsCreatedOnBranch() (shards []string) {
 	return shards
 }
 
-// mayBeInherited reports whether an album may have gone to an heir, who then cares for it unasked.
+// mayBeInherited reports whether an album may have passed to another member because its owner was
+// removed. That member then manages the album without having been granted the right.
 func (s *sharingLog) mayBeInherited(album ident.ShardID) bool {
 	return slices.ContainsFunc(s.albums, func(a circlestate.Space) bool {
 		tried, _ := s.accountRemoval(a.Owner)
@@ -97,7 +103,8 @@ func (s *sharingLog) mayBeInherited(album ident.ShardID) bool {
 	})
 }
 
-// rightBounds returns the least and the most that a guest may do in an album when all houses are together.
+// rightBounds returns the lowest and the highest right that a guest may have in an album after all
+// branches are merged.
 func (s *sharingLog) rightBounds(album ident.ShardID, account ident.AccountID) (least, most circlestate.Permission) {
 	actions := s.rightChanges(album, account)
 	for _, d := range actions {
@@ -129,7 +136,8 @@ func (s *sharingLog) rightBounds(album ident.ShardID, account ident.AccountID) (
 	return least, most
 }
 
-// expectedLinkState says whether a link must open, and whether it must not. It ends when its maker no longer cares for the album.
+// expectedLinkState reports whether a link must still work, and whether it must have been revoked.
+// A link is revoked when its creator loses the right to manage the album.
 func (s *sharingLog) expectedLinkState(l circlestate.ShareLink) (mustOpen, mustBeRevoked bool) {
 	_, made := s.findOutcome(func(d sharingAction) bool { return d.kind == actionCreateLink && d.linkHash == l.Hash })
 	dropTried, dropped := s.findOutcome(func(d sharingAction) bool { return d.kind == actionDropLink && d.linkHash == l.Hash })
@@ -141,8 +149,8 @@ func (s *sharingLog) expectedLinkState(l circlestate.ShareLink) (mustOpen, mustB
 	return made && !dropTried && !lowered, dropped || lowered && most < circlestate.PermissionManage
 }
 
-// checkRights guards that nobody reads what was taken from them, that nobody lost what was given, and that
-// photos stay when those go who put them in.
+// checkRights checks that no guest keeps a right that was revoked or loses a right that was
+// granted. It also checks that photos stay after the guests who added them are removed.
 func (w *testEnv) checkRights() {
 	merged := w.eventually("every branch is home", func() (bool, error) {
 		same, err := w.c.StatesEqual(ident.CircleShard)
@@ -172,7 +180,7 @@ func (w *testEnv) checkRights() {
 func (s *sharingLog) checkCircleState(v circlestate.View) error {
 	albums := v.Spaces()
 	for _, made := range s.albums {
-		if _, ok := v.Space(made.ID); !ok { // then nobody may do anything there
+		if _, ok := v.Space(made.ID); !ok { // a missing album grants no rights
 			albums = append(albums, circlestate.Space{ID: made.ID})
 		}
 	}

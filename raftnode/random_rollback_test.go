@@ -11,8 +11,9 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// TestRandomCards puts old copies of cards back while people write, and while those who
-// know better are away. Nothing that was kept in two houses is lost, and all states end alike.
+// TestRandomCards rolls disks back to older images while users write and while the boxes with the
+// newer history are offline. No write that was durable in two houses may be lost, and all replicas
+// must end up equal.
 func TestRandomCards(t *testing.T) {
 	forEachSeed(t, 13, func(t *testing.T, seed uint64) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
@@ -32,12 +33,12 @@ func TestRandomCards(t *testing.T) {
 	})
 }
 
-// runRollbackEpisode is one episode, which ends in peace.
+// runRollbackEpisode rolls back the disk of one box and waits until the circle has recovered.
 func (w *testEnv) runRollbackEpisode() {
 	boxes := w.remainingBoxes()
 	w.rng.Shuffle(len(boxes), func(i, j int) { boxes[i], boxes[j] = boxes[j], boxes[i] })
 	rolledBack, lagging, upToDate := boxes[0], boxes[1:1+len(boxes)/2], boxes[1+len(boxes)/2:]
-	laggingKnowWatermark := w.rng.IntN(3) == 0 // those who are late have heard of more than the copy has
+	laggingKnowWatermark := w.rng.IntN(3) == 0 // the lagging boxes have seen more than the image contains
 	if !laggingKnowWatermark {
 		w.takeOffline(lagging)
 	}
@@ -78,7 +79,7 @@ func (w *testEnv) runRollbackEpisode() {
 	w.waitForRecovery("the old card")
 }
 
-// takeOffline has boxes go off, or lose their lines.
+// takeOffline either shuts down or disconnects each of the boxes.
 func (w *testEnv) takeOffline(boxes []*raftnodetest.Box) {
 	for _, b := range boxes {
 		if w.rng.IntN(3) > 0 {
@@ -91,7 +92,7 @@ func (w *testEnv) takeOffline(boxes []*raftnodetest.Box) {
 	}
 }
 
-// startAndConnect has boxes run and reach each other.
+// startAndConnect starts the boxes and restores the links between them.
 func (w *testEnv) startAndConnect(boxes []*raftnodetest.Box) {
 	for _, b := range boxes {
 		w.ensureRunning(b)

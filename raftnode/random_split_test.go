@@ -18,9 +18,10 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// TestRandomPartings has one or two of two to five houses part while people write and plugs are pulled, and go on as a
-// circle of their own. Both sides decide again, each has what was there before and what its boxes took after, and what
-// was written in between is on one side at least.
+// TestRandomPartings splits one or two houses off a circle of two to five, while users write and
+// the power fails. The departing houses continue as a circle of their own. Both sides must be able
+// to commit again. Each side must have the files from before the split and those that its own boxes
+// accepted afterwards. Files written during the split must be on at least one side.
 func TestRandomPartings(t *testing.T) {
 	forEachSeed(t, 4, func(t *testing.T, seed uint64) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
@@ -43,26 +44,26 @@ func TestRandomPartings(t *testing.T) {
 	})
 }
 
-// splitScenario is one run.
+// splitScenario is the state of one run of [TestRandomPartings].
 type splitScenario struct {
 	*testing.T
 	ctx                       context.Context
 	circle                    *raftnodetest.Circle
 	rng                       *rand.Rand
 	movingBoxes, stayingBoxes []*raftnodetest.Box
-	spaces                    []ident.ShardID // each has a copy on either side
+	spaces                    []ident.ShardID // each has a replica on both sides
 
-	mu          sync.Mutex // guards what follows
-	partitioned bool       // the sides do not hear each other
+	mu          sync.Mutex // guards the fields below
+	partitioned bool       // the two sides cannot reach each other
 	ackedFiles  []ackedFile
 }
 
-// ackedFile was answered with yes.
+// ackedFile is a file whose write was acknowledged.
 type ackedFile struct {
 	space      ident.ShardID
 	name       string
-	acceptedBy *raftnodetest.Box // nil: all houses had it before anybody signed
-	afterSplit bool              // it was begun when the sides had parted
+	acceptedBy *raftnodetest.Box // nil if all houses had the file before the split was signed
+	afterSplit bool              // the write began after the sides had split
 }
 
 func (f ackedFile) content() []byte { return bytes.Repeat([]byte(f.name), 2_000) }
@@ -92,7 +93,7 @@ func newSplitScenario(t *testing.T, ctx context.Context, seed uint64) *splitScen
 	return q
 }
 
-// startWriters has somebody put new files at each box, until stop is called.
+// startWriters starts a user at each box who writes new files until stop is called.
 func (q *splitScenario) startWriters(seed uint64) (stop func()) {
 	ctx, end := context.WithCancel(q.ctx)
 	var users sync.WaitGroup
@@ -116,7 +117,7 @@ func (q *splitScenario) startWriters(seed uint64) (stop func()) {
 	return func() { end(); users.Wait() }
 }
 
-// maybeCutPower pulls a plug, perhaps, after a while.
+// maybeCutPower waits for a random time and then may power-cycle a random box.
 func (q *splitScenario) maybeCutPower() {
 	time.Sleep(time.Duration(q.rng.IntN(3_000)) * time.Millisecond)
 	if all := q.circle.AllBoxes(); q.rng.IntN(3) > 0 {
@@ -130,7 +131,8 @@ func (q *splitScenario) powerCycle(b *raftnodetest.Box) {
 	requireNoErrors(q.T, b.Start())
 }
 
-// splitCircle has either side sign, and cuts the links as soon as one of those who stay knows.
+// splitCircle has the keepers of either side sign the split. It partitions the two sides as soon as
+// one staying box knows that the split is in effect.
 func (q *splitScenario) splitCircle() {
 	signers := q.movingBoxes
 	if len(q.stayingBoxes) > 1 && q.rng.IntN(2) == 0 {
@@ -161,7 +163,8 @@ func (q *splitScenario) isSplit() bool {
 	return slices.ContainsFunc(q.stayingBoxes, func(b *raftnodetest.Box) bool { return b.RosterEntry(q.movingBoxes[0]).Status == roster.StatusSplitOff })
 }
 
-// bootstrapNewCircle has the first of those who go begin, perhaps with a power cut on the way.
+// bootstrapNewCircle has the first departing box create its own circle, possibly with a power cut
+// in the middle.
 func (q *splitScenario) bootstrapNewCircle() {
 	first := q.movingBoxes[0]
 	old := first.CircleID()
@@ -193,7 +196,7 @@ func (q *splitScenario) moveToNewCircle(b *raftnodetest.Box) {
 	}
 }
 
-// checkSide wants a side to decide again, with all its houses, and to have its files at each of them.
+// checkSide checks that every house of one side can commit again and has that side's files.
 func (q *splitScenario) checkSide(side []*raftnodetest.Box) {
 	if q.movingBoxes[0].CircleID() == q.stayingBoxes[0].CircleID() {
 		q.Fatal("both sides are one circle")
@@ -236,13 +239,14 @@ func (q *splitScenario) checkFilesOnEitherSide() {
 	q.Logf("%d of %d houses went, %d files", len(q.movingBoxes), len(q.circle.AllBoxes()), len(q.ackedFiles))
 }
 
-// logStateOnFailure logs, after a failure, who went and what each box knows of its shards.
+// logStateOnFailure logs which boxes departed and what each box knows about its shards, if the test
+// has failed.
 func (q *splitScenario) logStateOnFailure() {
 	if !q.Failed() {
 		return
 	}
 	for _, b := range q.circle.RunningBoxes() {
-		st, _ := b.Node.Status(q.ctx) // an empty one says that, too
+		st, _ := b.Node.Status(q.ctx) // on error the empty status is logged
 		q.Logf("%s is %s; place among those who go: %d", b.Name, b.Key.BoxID().Short(), slices.Index(q.movingBoxes, b))
 		_ = b.Node.ViewCircleState(func(v circlestate.View) error {
 			for _, sh := range st.Shards {

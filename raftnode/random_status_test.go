@@ -12,11 +12,12 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// maxStatusLag is how old the truth may be that the status line tells.
+// maxStatusLag is how far the status summary may lag behind reality.
 const maxStatusLag = 30 * time.Second
 
-// runStatusChecker reads the status line at every box, as often as a box does by itself, and checks it
-// against the disks: it may count only houses that lately ran with all that was acknowledged.
+// runStatusChecker reads the status summary at every box, as often as a box does itself, and checks
+// it against the disks. The summary may count only houses that were running recently and have every
+// acknowledged write.
 func (w *testEnv) runStatusChecker(rng *rand.Rand) {
 	type boxRun struct {
 		box string
@@ -31,12 +32,12 @@ func (w *testEnv) runStatusChecker(rng *rand.Rand) {
 		}
 		for _, b := range w.c.AllBoxes() {
 			n, err := b.RunningNode()
-			if err != nil || b.Disk.IsPoweredOff() { // a power cut stops the disk first
+			if err != nil || b.Disk.IsPoweredOff() { // a power cut stops the disk before the node
 				continue
 			}
 			key := boxRun{b.Name, b.Generation()}
 			if monitors[key] == nil {
-				monitors[key], _ = status.New(status.Config{Box: b.Key.BoxID(), Node: n}) // the configuration is complete
+				monitors[key], _ = status.New(status.Config{Box: b.Key.BoxID(), Node: n}) // never fails: the configuration is complete
 			}
 			if r, err := monitors[key].Report(w.ctx); err == nil {
 				w.checkStatusSummary(b, r.SummaryFor(nil, "files", true), complete)
@@ -53,7 +54,7 @@ func (w *testEnv) checkStatusSummary(at *raftnodetest.Box, summary status.Summar
 		w.Errorf("the status line %q: %v", summary.Text, err)
 	}
 	w.mu.Lock()
-	// Of writes that another box kept alone, this one may never have heard.
+	// This box may not know of writes that are durable only at another box.
 	due := slices.DeleteFunc(slices.Clone(w.ackedWrites), func(k ackedWrite) bool {
 		return !k.mustStayVisible || time.Since(k.ackedAt) < maxStatusLag || k.copies < 2 && (k.box != at.Name || k.runID <= w.lastLossyRun[k.box])
 	})
@@ -73,15 +74,15 @@ func (w *testEnv) checkStatusSummary(at *raftnodetest.Box, summary status.Summar
 	}
 }
 
-// mayHaveWrites reports whether a box has the names and the bytes of the writes. One that has just gone
-// down cannot be asked and gets the benefit of the doubt.
+// mayHaveWrites reports whether a box has the catalog entries and the chunks of the writes. A box
+// that has just stopped cannot be asked and is assumed to have them.
 func (w *testEnv) mayHaveWrites(b *raftnodetest.Box, writes []ackedWrite) bool {
 	n, err := b.RunningNode()
 	if err != nil {
 		return true
 	}
 	if _, _, err := n.StateHash(w.space); err != nil {
-		return b.Disk.IsPoweredOff() // otherwise it holds no replica
+		return b.Disk.IsPoweredOff() // if the disk is on, the box holds no replica
 	}
 	seen, err := w.visibleVersions(w.ctx, b)
 	return err != nil || b.Disk.IsPoweredOff() || !slices.ContainsFunc(writes, func(k ackedWrite) bool {

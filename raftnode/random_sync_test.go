@@ -15,26 +15,28 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// syncDir is the folder that laptops keep in step. Nobody removes or moves anything there.
+// syncDir is the folder that the sync clients mirror. No file in it is ever deleted or moved.
 const syncDir = "sync"
 
-// syncClient is a program that syncs both ways, with the door in front of it: it deletes its own copy of what a list lacks.
+// syncClient simulates a two-way sync client together with the frontend that serves it. The client
+// deletes its local copy of any file that is missing from a listing.
 type syncClient struct {
 	name       string
-	knownFiles map[string]bool // files that it knows to be in the folder
+	knownFiles map[string]bool // the files that the client knows to be in the folder
 	readTokens []raftnode.ReadToken
 	syncStats
 }
 
-// syncStats counts what became of the lists that laptops asked for.
+// syncStats counts the listing requests of sync clients by their outcome.
 type syncStats struct{ afterBarrier, withoutBarrier, refused, tokenResets int }
 
 func (s *syncStats) add(o syncStats) {
 	*s = syncStats{s.afterBarrier + o.afterBarrier, s.withoutBarrier + o.withoutBarrier, s.refused + o.refused, s.tokenResets + o.tokenResets}
 }
 
-// forEachSeedWithSyncClients is forEachSeed for a story with laptops. A door that answers nobody deletes nothing: so it
-// guards that lone houses did answer.
+// forEachSeedWithSyncClients is like [forEachSeed] for a scenario with sync clients. A frontend
+// that refuses every request would never cause a deletion, so the function also checks that
+// partitioned houses did serve listings.
 func forEachSeedWithSyncClients(t *testing.T, run func(*testing.T, uint64) *testEnv) {
 	var all syncStats
 	seeds := 0
@@ -48,7 +50,8 @@ func forEachSeedWithSyncClients(t *testing.T, run func(*testing.T, uint64) *test
 	}
 }
 
-// startSyncClients has two laptops sync until people go home. One mostly stays at its box, the other wanders.
+// startSyncClients starts two sync clients, which run until the workers are stopped. One mostly
+// stays with the same box, and the other switches boxes often.
 func (w *testEnv) startSyncClients(seed uint64) {
 	if _, _, err := w.remainingBoxes()[0].Mkdir(w.ctx, w.space, syncDir); err != nil {
 		w.Fatal(err)
@@ -76,8 +79,9 @@ func (w *testEnv) startSyncClients(seed uint64) {
 	}
 }
 
-// serveSyncRequest is one request of a laptop at a box. Its answer counts if serve gives one, and the box has lived through it.
-// serve also says whether the laptop's marks begin anew.
+// serveSyncRequest performs one request of a sync client at a box. It reports whether the client
+// got a response, which requires that serve answered and that the box ran throughout. The function
+// serve also reports whether the client's read tokens are reset.
 func (w *testEnv) serveSyncRequest(l *syncClient, b *raftnodetest.Box, barrier bool, serve func(context.Context, tokenCheck) (answered, resetTokens bool)) bool {
 	ctx, end := context.WithTimeout(w.ctx, 40*time.Second)
 	defer end()
@@ -114,12 +118,12 @@ func (w *testEnv) serveSyncRequest(l *syncClient, b *raftnodetest.Box, barrier b
 	return true
 }
 
-// tokenCheck is what a door has found out before it serves a request.
+// tokenCheck holds what a frontend has determined before it serves a request.
 type tokenCheck struct {
 	*raftnode.Space
-	passedBarrier bool // it has passed a barrier
+	passedBarrier bool // a read barrier succeeded
 	unsatisfied   []raftnode.ReadToken
-	anyTokenLost  bool // one of those is
+	anyTokenLost  bool // one of the unsatisfied tokens is lost
 }
 
 func (w *testEnv) syncUpload(l *syncClient, b *raftnodetest.Box, name string) {
@@ -131,7 +135,8 @@ func (w *testEnv) syncUpload(l *syncClient, b *raftnodetest.Box, name string) {
 	}
 }
 
-// syncListing asks for the list, and reports whether it came.
+// syncListing requests the listing of the sync folder and reports whether it was served. It fails
+// the run if the listing would make the client delete a file.
 func (w *testEnv) syncListing(l *syncClient, b *raftnodetest.Box) bool {
 	var checked tokenCheck
 	listed := map[string]bool{}
@@ -151,7 +156,7 @@ func (w *testEnv) syncListing(l *syncClient, b *raftnodetest.Box) bool {
 	case !answered:
 		l.refused++
 		return false
-	case checked.anyTokenLost: // what is missing it would send again
+	case checked.anyTokenLost: // the client would upload the missing files again
 		l.tokenResets++
 	case checked.passedBarrier:
 		l.afterBarrier++
@@ -165,7 +170,8 @@ func (w *testEnv) syncListing(l *syncClient, b *raftnodetest.Box) bool {
 	return true
 }
 
-// checkSyncClientsRecover guards that no laptop is stuck when all has healed.
+// checkSyncClientsRecover checks that every sync client gets a listing at every box after all
+// faults have been healed.
 func (w *testEnv) checkSyncClientsRecover() {
 	for _, l := range w.syncClients {
 		for _, b := range w.remainingBoxes() {

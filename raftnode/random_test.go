@@ -19,20 +19,21 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// TestRandomCircles lets people write, move, remove and read at random boxes of a
-// circle of three to five houses while things go wrong (see the table of faults). Then
-// all heals, and the promises of the package are checked.
+// TestRandomCircles has users write, move, delete and read files at random boxes of a circle of
+// three to five houses while faults occur (see [faultFunc]). It then heals all faults and checks
+// the guarantees of the package.
 func TestRandomCircles(t *testing.T) {
 	forEachSeedWithSyncClients(t, runCirclesScenario)
 }
 
-// testEnv is one random run.
+// testEnv is the environment of one run of a random scenario. It holds the simulated circle, the
+// goroutines that use it, and a record of what they were told.
 type testEnv struct {
 	*testing.T
 	ctx          context.Context
 	c            *raftnodetest.Circle
 	space        ident.ShardID
-	rng          *rand.Rand // of the faults
+	rng          *rand.Rand // chooses the faults
 	registerOps  registerHistory
 	upgrade      upgradeState
 	firstFailure atomic.Pointer[violation]
@@ -40,30 +41,30 @@ type testEnv struct {
 	workers      sync.WaitGroup
 	syncClients  []*syncClient
 	sharing      sharingLog
-	recordWrites []recordWritePair // one goroutine writes it, and the checker reads it when that has ended
+	recordWrites []recordWritePair // written by one goroutine; checked after it has exited
 	stop         chan struct{}
 
-	mu            sync.Mutex // guards what follows
+	mu            sync.Mutex // guards the fields below
 	ackedWrites   []ackedWrite
 	destroyed     map[string]bool
-	retired       map[string]bool   // retired: nothing of theirs is excused
-	opCount       int               // operations begun, for the names of files
-	splitCount    int               // how often both houses went on alone; the registers are others afterwards
-	upgraded      bool              // see risen
-	disksRollBack bool              // disks forget: the houses may part at any time, and only the end is judged
-	splitBrain    bool              // they do now: reads and writes of two sides are not linearizable
-	lastLossyRun  map[string]uint64 // the last life of which a box's disk may have lost something
+	retired       map[string]bool   // none of these boxes' writes may be lost
+	opCount       int               // operations started so far; used in file names
+	splitCount    int               // split-brain episodes so far; each is followed by new registers
+	upgraded      bool              // see isUpgraded
+	disksRollBack bool              // replicas may diverge at any time, so only the final state is checked
+	splitBrain    bool              // both sides commit, so operations are not linearizable
+	lastLossyRun  map[string]uint64 // by box: the last run from which its disk may have lost data
 }
 
-// ackedWrite is a write that somebody was told is kept.
+// ackedWrite is a write that was acknowledged to a user.
 type ackedWrite struct {
 	id              catalog.WriteID
-	box             string    // where it was accepted
-	runID           uint64    // of the box
-	copies          int       // houses
-	content         string    // its content
-	mustStayVisible bool      // nobody removes it: it must be seen at its box at any time
-	ackedAt         time.Time // when it was acknowledged
+	box             string // the box that accepted the write
+	runID           uint64 // identifies the run of that box
+	copies          int    // the number of houses in which the write was durable
+	content         string
+	mustStayVisible bool // the file is never deleted, so its box must always show it
+	ackedAt         time.Time
 }
 
 func runCirclesScenario(t *testing.T, seed uint64) *testEnv {
@@ -83,7 +84,8 @@ func runCirclesScenario(t *testing.T, seed uint64) *testEnv {
 	return w
 }
 
-// startWorkers lets people use the circle until stopWorkers, and update their boxes within span.
+// startWorkers starts the users, the sync clients, the album sharing and a rolling upgrade of the
+// boxes within span. They run until [testEnv.stopWorkers] is called.
 func (w *testEnv) startWorkers(seed uint64, users int, rngStream uint64, span time.Duration) {
 	for _, b := range w.c.AllBoxes() {
 		b.SetFreeSpace(1 << 30) // see purgeLargeFile
@@ -106,7 +108,8 @@ func (w *testEnv) stopWorkers() {
 	w.workers.Wait()
 }
 
-// tearDown ends a run, also one that has failed in the middle, so that the next can begin.
+// tearDown stops the workers and the boxes, even if the run failed partway, so that the next run
+// can start. After a failure it prints the boxes' logs.
 func (w *testEnv) tearDown() {
 	w.stopWorkers()
 	w.c.Close()
@@ -118,13 +121,14 @@ func (w *testEnv) tearDown() {
 	}
 }
 
-// violation is a broken promise.
+// violation is a failed check of a guarantee.
 type violation struct {
 	occurredAt time.Time
 	message    string
 }
 
-// Errorf fails the run, which goes on. At its end it tells what led to the first failure.
+// Errorf marks the run as failed and lets it continue. It records the first failure, so that
+// [testEnv.tearDown] can print the log lines that led up to it.
 func (w *testEnv) Errorf(format string, args ...any) {
 	w.Helper()
 	w.firstFailure.CompareAndSwap(nil, &violation{time.Now(), fmt.Sprintf(format, args...)})
@@ -139,8 +143,8 @@ func newTestEnv(t *testing.T, ctx context.Context, seed uint64, source *rand.PCG
 	}
 }
 
-// setUp makes a circle of three to five boxes in at least three houses: a fourth may
-// stand in the first one's.
+// setUp creates a circle of three to five boxes in at least three houses, and one space. The fourth
+// box may share the house of the first.
 func (w *testEnv) setUp() {
 	names := []string{"a", "b", "c", "d", "e"}[:3+w.rng.IntN(3)]
 	houses := map[string]bool{}
@@ -163,7 +167,7 @@ func (w *testEnv) setUp() {
 	w.c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 5 * time.Millisecond, Jitter: 20 * time.Millisecond})
 }
 
-// remainingBoxes returns the boxes that did neither burn nor retire.
+// remainingBoxes returns the boxes that have been neither destroyed nor retired.
 func (w *testEnv) remainingBoxes() []*raftnodetest.Box {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -175,7 +179,8 @@ func (w *testEnv) pickBox(rng *rand.Rand) *raftnodetest.Box {
 	return all[rng.IntN(len(all))]
 }
 
-// runUser is one person, who uses whatever box is at hand.
+// runUser simulates one user who performs each operation at a random box, until the workers are
+// stopped.
 func (w *testEnv) runUser(rng *rand.Rand) {
 	for {
 		select {
@@ -204,9 +209,9 @@ func (w *testEnv) doRandomOp(rng *rand.Rand, b *raftnodetest.Box) {
 	case k < 9:
 		w.putAndRecord(ctx, b, fmt.Sprintf("r%d", rng.IntN(3)), n, false, false)
 	case k < 10:
-		_, _, _ = b.Remove(ctx, w.space, fmt.Sprintf("r%d", rng.IntN(3))) // what it removes, check restores
+		_, _, _ = b.Remove(ctx, w.space, fmt.Sprintf("r%d", rng.IntN(3))) // the final check restores deleted files
 	case k < 11:
-		_, _, _ = b.Move(ctx, w.space, w.pickPermanentName(ctx, rng, b), fmt.Sprintf("moved-%d", n)) // nothing may get lost by it
+		_, _, _ = b.Move(ctx, w.space, w.pickPermanentName(ctx, rng, b), fmt.Sprintf("moved-%d", n)) // a move must not lose any version
 	case w.disksRollBack:
 	case k < 13:
 		w.checkDigestIdentifiesListing(ctx, b)
@@ -219,7 +224,7 @@ func (w *testEnv) doRandomOp(rng *rand.Rand, b *raftnodetest.Box) {
 	}
 }
 
-// contentForOp is the content of a call; a large one has a chunk.
+// contentForOp returns the file content for operation n. A large content is stored as a chunk.
 func contentForOp(n int, large bool) string {
 	text := fmt.Sprintf("<%d>", n)
 	if large {
@@ -232,7 +237,7 @@ func (w *testEnv) putAndRecord(ctx context.Context, b *raftnodetest.Box, name st
 	text, runID := contentForOp(n, large), b.Generation()
 	out, copies, err := b.Put(ctx, w.space, name, []byte(text))
 	if err != nil || b.Generation() != runID || runID%2 == 0 {
-		return // nobody was told anything
+		return // the write was not acknowledged
 	}
 	if out.Status != catalog.Done && out.Status != catalog.ConflictCopy {
 		w.Errorf("put %s at %s: %v", name, b.Name, out.Status)
@@ -243,7 +248,8 @@ func (w *testEnv) putAndRecord(ctx context.Context, b *raftnodetest.Box, name st
 	w.mu.Unlock()
 }
 
-// checkOwnWritesVisible looks for everything that this box accepted.
+// checkOwnWritesVisible checks that a box shows all the writes that it has accepted and that must
+// stay visible.
 func (w *testEnv) checkOwnWritesVisible(ctx context.Context, b *raftnodetest.Box) {
 	runID := b.Generation()
 	n, err := b.RunningNode()
@@ -255,8 +261,8 @@ func (w *testEnv) checkOwnWritesVisible(ctx context.Context, b *raftnodetest.Box
 	w.mu.Lock()
 	var want []catalog.WriteID
 	for _, k := range w.ackedWrites {
-		// A box without a replica forgets, when it restarts, what it wrote at others:
-		// one of them that lags may answer while there is no leader.
+		// When a box without a replica restarts, it forgets what it wrote at other boxes. While
+		// there is no leader, a lagging holder may then answer its reads.
 		if k.box == b.Name && k.mustStayVisible && (hasReplica || k.runID == runID) && k.runID > w.lastLossyRun[b.Name] {
 			want = append(want, k.id)
 		}
@@ -271,10 +277,10 @@ func (w *testEnv) checkOwnWritesVisible(ctx context.Context, b *raftnodetest.Box
 		if i < 0 {
 			return
 		}
-		if w.isRecoveringLog(ctx, b, n) { // it shows what its state has, until it has heard from the others
+		if w.isRecoveringLog(ctx, b, n) { // the box shows only its state file until it hears from its peers
 			return
 		}
-		if attempt == 5 { // moved between one look and the next, perhaps; not five times
+		if attempt == 5 { // a file may move between two reads, but not five times
 			w.Errorf("%s at %s: %s was accepted here and is not to be seen", time.Now().Format("15:04:05.000"), b.Name, want[i])
 			return
 		}
@@ -282,7 +288,8 @@ func (w *testEnv) checkOwnWritesVisible(ctx context.Context, b *raftnodetest.Box
 	}
 }
 
-// isRecoveringLog reports whether a box has lost the log of the space, and has not caught up with the entry that gives it a new place.
+// isRecoveringLog reports whether a box has lost the log of the space and has not yet applied the
+// entry that adds its new replica.
 func (w *testEnv) isRecoveringLog(ctx context.Context, b *raftnodetest.Box, n *raftnode.Node) bool {
 	st, err := n.Status(ctx)
 	renumbered := len(w.c.Logs.Find(b.Name, "replica begins anew")) > 0
@@ -292,7 +299,7 @@ func (w *testEnv) isRecoveringLog(ctx context.Context, b *raftnodetest.Box, n *r
 	})
 }
 
-// visibleVersions returns every version of every file that a box shows.
+// visibleVersions returns the ID of every version of every file that a box shows.
 func (w *testEnv) visibleVersions(ctx context.Context, b *raftnodetest.Box) (map[catalog.WriteID]bool, error) {
 	n, err := b.RunningNode()
 	if err != nil {

@@ -13,9 +13,9 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// TestRandomTwoHouses lets people write at both of two houses that lose each other,
-// give each other up and come home, or burn and are followed by another, while more goes
-// wrong (see the table of faults). Then all heals, and the promises of the package are checked.
+// TestRandomTwoHouses has users write at both houses of a two-house circle. The houses lose
+// contact, declare each other lost and rejoin, or are destroyed and replaced, while other faults
+// occur (see [faultFunc]). The test then heals all faults and checks the guarantees of the package.
 func TestRandomTwoHouses(t *testing.T) {
 	forEachSeedWithSyncClients(t, runTwoHousesScenario)
 }
@@ -73,7 +73,8 @@ func runTwoHousesScenario(t *testing.T, seed uint64) *testEnv {
 	return w
 }
 
-// runOutageEpisode is one episode, after which both houses are together again.
+// runOutageEpisode takes one house offline. That house then returns, is declared lost and rejoins,
+// or is destroyed and replaced. The circle has two connected houses again afterwards.
 func (w *testEnv) runOutageEpisode() {
 	time.Sleep(w.randomDuration(5 * time.Second))
 	remaining := w.remainingBoxes()
@@ -89,7 +90,7 @@ func (w *testEnv) runOutageEpisode() {
 		w.injectRandomFault(faultsWhilePartitioned, survivor, lost)
 	}
 	switch w.rng.IntN(4) {
-	case 0: // it was only the line, or the power
+	case 0: // only the link or the power had failed
 		w.healAll()
 		time.Sleep(w.randomDuration(10 * time.Second))
 	case 1, 2:
@@ -111,8 +112,8 @@ func (w *testEnv) runOutageEpisode() {
 	}
 }
 
-// runSoleVoterLossEpisode is an episode in which one house has a copy and no vote yet when the two lose each other, and
-// gives the other up, which goes on deciding alone.
+// runSoleVoterLossEpisode partitions the two houses while one of them is still a learner. The
+// learner takes over, while the only voter keeps committing on its own.
 func (w *testEnv) runSoleVoterLossEpisode() {
 	w.waitForBothHouses()
 	remaining := w.remainingBoxes()
@@ -128,7 +129,7 @@ func (w *testEnv) runSoleVoterLossEpisode() {
 	done := sync.OnceFunc(w.lockSettings())
 	defer done()
 	setRefusedAccounts(w.T, w.ctx, survivor, space.Owner)
-	setCopyCount(w.T, w.ctx, survivor, w.space, 1) // else the refused copy stays for its notice
+	setCopyCount(w.T, w.ctx, survivor, w.space, 1) // otherwise the refused copy stays for its notice period
 	waitUntil(w.T, w.ctx, "one house holds the space", func() bool {
 		ok, err := w.c.HasHolders(w.ctx, w.space, voter.Name)
 		return ok && err == nil
@@ -143,10 +144,10 @@ func (w *testEnv) runSoleVoterLossEpisode() {
 	time.Sleep(w.randomDuration(time.Second))
 	w.setSplitBrain(true)
 	w.c.Mesh.Partition([]ident.BoxID{voter.Key.BoxID()})
-	time.Sleep(45 * time.Second) // whoever is in the middle of something gives up
+	time.Sleep(45 * time.Second) // lets operations in progress time out
 	w.takeOverFrom(survivor, voter)
 	time.Sleep(w.randomDuration(10 * time.Second))
-	if w.rng.IntN(2) == 0 { // it alone has what it decided: its state has all of that after a planned stop
+	if w.rng.IntN(2) == 0 { // only the voter has these commits; a graceful stop flushes them to its state
 		voter.Stop()
 		w.deleteRaftLog(voter)
 	}
@@ -156,15 +157,15 @@ func (w *testEnv) runSoleVoterLossEpisode() {
 	w.setSplitBrain(false)
 }
 
-// deleteRaftLog has a box that is down lose its log. Nothing that anybody was told is excused.
+// deleteRaftLog deletes the Raft log of a stopped box. No acknowledged write may be lost.
 func (w *testEnv) deleteRaftLog(b *raftnodetest.Box) {
 	if err := b.DeleteLog(); err != nil {
 		w.Error(err)
 	}
 }
 
-// runRetirementEpisode has one of two houses leave by its own word: the other decides alone, and nothing
-// is lost. Another house follows.
+// runRetirementEpisode retires one of the two houses. The other house must commit on its own and
+// lose nothing. A new house then joins.
 func (w *testEnv) runRetirementEpisode() {
 	w.waitForBothHouses()
 	remaining := w.remainingBoxes()
@@ -178,7 +179,8 @@ func (w *testEnv) runRetirementEpisode() {
 	w.replaceDestroyedBox(old)
 }
 
-// runMutualTakeoverEpisode is an episode in which both go on alone, until one is to go on for both.
+// runMutualTakeoverEpisode has both houses take over and commit on their own, until one of them
+// merges into the other.
 func (w *testEnv) runMutualTakeoverEpisode() {
 	time.Sleep(w.randomDuration(5 * time.Second))
 	remaining := w.remainingBoxes()
@@ -186,7 +188,7 @@ func (w *testEnv) runMutualTakeoverEpisode() {
 	survivor, lost := remaining[1-i], remaining[i]
 	w.c.Mesh.Partition([]ident.BoxID{lost.Key.BoxID()})
 	w.setSplitBrain(true)
-	time.Sleep(45 * time.Second) // whoever is in the middle of something gives up
+	time.Sleep(45 * time.Second) // lets operations in progress time out
 	w.takeOverFrom(survivor, lost)
 	time.Sleep(w.randomDuration(10 * time.Second))
 	w.takeOverFrom(lost, survivor)
@@ -208,7 +210,7 @@ func (w *testEnv) runMutualTakeoverEpisode() {
 		}
 		return err == nil
 	})
-	if w.rng.IntN(3) == 0 { // the line goes again, or the power
+	if w.rng.IntN(3) == 0 { // the link and the power fail again
 		w.c.Mesh.Partition([]ident.BoxID{lost.Key.BoxID()})
 		time.Sleep(w.randomDuration(3 * time.Second))
 		lost.Crash()
@@ -221,6 +223,8 @@ func (w *testEnv) runMutualTakeoverEpisode() {
 	w.setSplitBrain(false)
 }
 
+// setSplitBrain records whether both houses may be committing on their own. Ending that state
+// switches the users to new registers.
 func (w *testEnv) setSplitBrain(active bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -233,7 +237,8 @@ func (w *testEnv) randomDuration(d time.Duration) time.Duration {
 	return time.Duration(w.rng.Int64N(int64(d)))
 }
 
-// takeOverFrom has the keeper of one box go on without the other.
+// takeOverFrom has the keeper of survivor declare the other box lost, and waits until survivor
+// leads the space.
 func (w *testEnv) takeOverFrom(survivor, lost *raftnodetest.Box) {
 	waitUntil(w.T, w.ctx, survivor.Name+" gives "+lost.Name+" up", func() bool {
 		w.ensureRunning(survivor)
@@ -252,7 +257,7 @@ func (w *testEnv) rejoinCircle(lost *raftnodetest.Box) {
 		}
 		return err == nil
 	})
-	if w.rng.IntN(3) == 0 { // the power goes, too
+	if w.rng.IntN(3) == 0 { // the power fails too
 		time.Sleep(w.randomDuration(3 * time.Second))
 		w.shutDownRandomly(lost)
 		time.Sleep(w.randomDuration(3 * time.Second))
@@ -261,7 +266,8 @@ func (w *testEnv) rejoinCircle(lost *raftnodetest.Box) {
 	w.waitForBothHouses()
 }
 
-// replaceDestroyedBox has a fresh box take the place of one that burnt.
+// replaceDestroyedBox adds a new box in place of a destroyed one and waits until it is a complete
+// voter.
 func (w *testEnv) replaceDestroyedBox(burnt *raftnodetest.Box) {
 	if _, err := w.c.AddBox(w.ctx, "after-"+burnt.Name, "new house of "+burnt.Name); err != nil {
 		w.Fatalf("add the box after the fire: %v", err)
@@ -269,8 +275,9 @@ func (w *testEnv) replaceDestroyedBox(burnt *raftnodetest.Box) {
 	w.waitForBothHouses()
 }
 
-// waitUntilBothVote waits until both houses that stand vote. Whoever alone votes decides alone, and a
-// person who gives him up at that moment has two branches: that is another story.
+// waitUntilBothVote waits until both remaining houses are voters. A sole voter commits on its own,
+// so declaring it lost at that moment would create two branches. A separate episode covers that
+// case.
 func (w *testEnv) waitUntilBothVote() {
 	waitUntilAllVote(w.T, w.ctx, w.remainingBoxes(), ident.CircleShard)
 	waitUntilAllVote(w.T, w.ctx, w.remainingBoxes(), w.space)

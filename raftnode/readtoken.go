@@ -14,20 +14,23 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// ReadToken says how much of a space a reader has been shown: a place in its history, and the writes above that which were not
-// decided. Space.ReadToken makes one, Space.CheckReadToken judges it at any box. Marks that say the same are ==. The zero Mark is of no space.
+// ReadToken records how much of a space a reader has seen: a position in the space's history, and
+// the uncommitted writes beyond that position. [Space.ReadToken] creates a token, and
+// [Space.CheckReadToken] checks it on any box. Tokens with the same meaning are equal under ==. The
+// zero ReadToken belongs to no space.
 type ReadToken struct{ packed string }
 
-// maxReadTokenBytes bounds a packed mark in bytes: 400 characters.
+// maxReadTokenBytes is the maximum size of an encoded token. It corresponds to 400 characters.
 const maxReadTokenBytes = 300
 
-// errInvalidReadToken is all that ParseReadToken says of a text that it does not take.
+// errInvalidReadToken is the only error that [ParseReadToken] returns.
 var errInvalidReadToken = errors.New("not a mark")
 
-// String returns at most 400 characters of base64url.
+// String returns the token as at most 400 characters of base64url.
 func (m ReadToken) String() string { return base64.RawURLEncoding.EncodeToString([]byte(m.packed)) }
 
-// ParseReadToken reads what String wrote of a mark that is not zero, and nothing else. The text may be anybody's.
+// ParseReadToken parses the output of [ReadToken.String] for a nonzero token, and rejects
+// everything else. The input may be untrusted.
 func ParseReadToken(s string) (ReadToken, error) {
 	if len(s) > base64.RawURLEncoding.EncodedLen(maxReadTokenBytes) {
 		return ReadToken{}, errInvalidReadToken
@@ -40,38 +43,41 @@ func ParseReadToken(s string) (ReadToken, error) {
 	return m, nil
 }
 
-// HasUncommittedWrites reports whether the mark names writes that were not decided when it was made, or stands for some that it cannot name.
+// HasUncommittedWrites reports whether the token lists writes that were uncommitted when it was
+// created, or stands for such writes that it cannot list.
 func (m ReadToken) HasUncommittedWrites() bool {
 	e, _ := decodeReadScope([]byte(m.packed))
 	return len(e.uncommitted) > 0 || e.outboxBootID != 0
 }
 
-// readScope is what a Mark says. The zero value is nothing.
+// readScope is the decoded form of a [ReadToken]. The zero value covers nothing.
 type readScope struct {
 	space        ident.ShardID
 	position     historyPosition
-	uncommitted  []writeRange // sorted; no two touch
-	outboxBootID uint64       // unless zero, there is more: all that the outbox showed at the box with this boot number, or unnamed
+	uncommitted  []writeRange // sorted; no two ranges touch
+	outboxBootID uint64       // if nonzero, also covers all that the outbox of the box with this boot ID showed; or unverifiable
 }
 
-// unverifiable is extent.only for more than any box can tell.
+// unverifiable is the value of outboxBootID for a scope that covers more than any box can verify.
 const unverifiable = math.MaxUint64
 
-// historyPosition is where a state is in the history of its space.
+// historyPosition is the position of a state in the history of its space.
 type historyPosition struct {
 	era          uint64
-	eraFirstTerm uint64 // the first term of that era, which tells it from a twin; zero where the state does not say
+	eraFirstTerm uint64 // the era's first term, which tells apart two eras with one number; zero if the state lacks it
 	entry.Position
 	lastWrite lastWriteRef
 }
 
-// lastWriteRef is the last write that a state carried out. An old card may repeat term and index, but hardly with this.
+// lastWriteRef identifies the last write that a state carried out. A rolled-back disk may repeat a
+// term and index, but is very unlikely to repeat this write as well.
 type lastWriteRef struct {
 	writer     writerID
 	seq, index uint64
 }
 
-// writerID is an incarnation of a box, which is named by the beginning of a hash.
+// writerID identifies an incarnation of a box. The box is represented by a prefix of the hash of
+// its ID.
 type writerID struct {
 	boxTag      uint32
 	incarnation uint64
@@ -84,13 +90,13 @@ func boxTagOf(box ident.BoxID) uint32 {
 
 func writerIDOf(id catalog.WriteID) writerID { return writerID{boxTagOf(id.Box), id.Incarnation} }
 
-// writeRange is the writes of one writer from one number to another, both within.
+// writeRange is the writes of one writer with sequence numbers from first to last, inclusive.
 type writeRange struct {
 	writer      writerID
 	first, last uint64
 }
 
-// rangesOf returns the spans that hold these writes, and no others.
+// rangesOf returns the ranges that contain exactly the given writes.
 func rangesOf(ids []catalog.WriteID) []writeRange {
 	var ranges []writeRange
 	for i, id := range ids {
@@ -103,7 +109,8 @@ func rangesOf(ids []catalog.WriteID) []writeRange {
 	return mergeRanges(ranges)
 }
 
-// mergeRanges returns, in a list of its own, the fewest spans that hold the same writes as some others.
+// mergeRanges returns a new slice with the fewest ranges that contain the same writes as the given
+// lists.
 func mergeRanges(lists ...[]writeRange) (ranges []writeRange) {
 	all := slices.Concat(lists...)
 	slices.SortFunc(all, func(a, b writeRange) int {
@@ -119,7 +126,7 @@ func mergeRanges(lists ...[]writeRange) (ranges []writeRange) {
 	return ranges
 }
 
-// rangesContain reports whether one of the spans holds a write.
+// rangesContain reports whether one of the ranges contains a write.
 func rangesContain(ranges []writeRange, id catalog.WriteID) bool {
 	return slices.ContainsFunc(ranges, func(s writeRange) bool {
 		return s.writer.incarnation == id.Incarnation && s.first <= id.Seq && id.Seq <= s.last && s.writer.boxTag == boxTagOf(id.Box)
@@ -130,7 +137,7 @@ func (e readScope) isEmpty() bool {
 	return e.position.Index == 0 && len(e.uncommitted) == 0 && e.outboxBootID == 0
 }
 
-// union returns what both say, if they are of one history.
+// union returns the scope that covers both e and o, which must belong to the same history.
 func (e readScope) union(o readScope) readScope {
 	if o.position.Index > 0 && cmp.Or(cmp.Compare(o.position.era, e.position.era), cmp.Compare(o.position.Index, e.position.Index)) >= 0 {
 		e.position = o.position
@@ -142,7 +149,8 @@ func (e readScope) union(o readScope) readScope {
 	return e
 }
 
-// unionAcrossHistories is and for two of which that is not known. No point stands for two eras.
+// unionAcrossHistories is like union for two scopes that may belong to different histories. No
+// single position can stand for two eras, so in that case the result is unverifiable.
 func (e readScope) unionAcrossHistories(o readScope) readScope {
 	if e.position.Index > 0 && o.position.Index > 0 && !e.position.isSameEra(o.position) {
 		o.outboxBootID = unverifiable
@@ -154,7 +162,8 @@ func (p historyPosition) isSameEra(o historyPosition) bool {
 	return p.era == o.era && p.eraFirstTerm == o.eraFirstTerm
 }
 
-// toReadToken packs the extent. What does not fit is unnamed.
+// toReadToken encodes the scope as a token. If the scope does not fit, the token is marked as
+// unverifiable.
 func (e readScope) toReadToken() ReadToken {
 	if !e.fitsInToken() {
 		e.uncommitted, e.outboxBootID = nil, unverifiable
@@ -164,11 +173,12 @@ func (e readScope) toReadToken() ReadToken {
 
 func (e readScope) fitsInToken() bool { return len(e.encode()) <= maxReadTokenBytes }
 
-// readTokenFormat is the first byte of a packed mark.
+// readTokenFormat is the first byte of an encoded token.
 const readTokenFormat = 1
 
-// encode returns the format and then numbers: those of the point, and for each span either its distance from the
-// one before, or zero and its writer.
+// encode returns the format byte followed by varints: those of the history position, and then those
+// of each range. A range starts either with its distance from the previous range, or with a zero
+// and its writer.
 func (e readScope) encode() []byte {
 	b, p := []byte{readTokenFormat}, e.position
 	put := func(numbers ...uint64) {
@@ -187,7 +197,7 @@ func (e readScope) encode() []byte {
 	return b
 }
 
-// decodeReadScope takes what pack returns, and no other spelling of it.
+// decodeReadScope decodes the output of encode. It rejects any other encoding of the same scope.
 func decodeReadScope(packed []byte) (e readScope, ok bool) {
 	if len(packed) == 0 {
 		return e, false
@@ -195,7 +205,7 @@ func decodeReadScope(packed []byte) (e readScope, ok bool) {
 	b := packed[1:]
 	next := func() uint64 {
 		n, size := binary.Uvarint(b)
-		if size <= 0 { // then packing it again gives other bytes
+		if size <= 0 { // re-encoding then gives different bytes, so the input is rejected below
 			size = len(b)
 		}
 		b = b[size:]

@@ -21,7 +21,8 @@ func sampleTokenExtents() []readScope {
 	}
 }
 
-// FuzzParseMark guards that a text is taken only if it is the one spelling of a mark.
+// FuzzParseMark checks that a string is accepted only if it is the canonical encoding of a read
+// token.
 func FuzzParseMark(f *testing.F) {
 	for _, e := range sampleTokenExtents() {
 		text := e.toReadToken().String()

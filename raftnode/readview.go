@@ -10,22 +10,24 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// readView is what a replica shows a reader at one moment. It is good while its state is viewed.
+// readView is what a replica shows a reader at one moment. It is valid only during the read
+// transaction on the state.
 type readView struct {
-	catalog.View // the state with the writes on top
+	catalog.View // the state with the pending writes applied on top
 	pendingLayers
 	rep           *replica
 	state         catalog.View
-	statePos      entry.Position // of the state
-	uncommitted   []writeRange   // the writes on top that show
-	pendingDigest catalog.Digest // of the writes on top, for readers at this box
+	statePos      entry.Position // position of the state
+	uncommitted   []writeRange   // the pending writes that are visible
+	pendingDigest catalog.Digest // pendingDigest of the pending writes, for readers on this box
 }
 
-// pendingLayers is what readers see above a state, in this order.
+// pendingLayers holds the writes that readers see on top of a state, in the order in which they are
+// applied.
 type pendingLayers struct {
-	logTail      []catalog.Write // of the log
-	logTailEnd   entry.Position  // up to where that is shown; zero: not known
-	outboxWrites []catalog.Write // in outboxes
+	logTail      []catalog.Write // unapplied writes at the end of the log
+	logTailEnd   entry.Position  // position up to which the log is visible; zero if unknown
+	outboxWrites []catalog.Write // writes in outboxes
 }
 
 func (l pendingLayers) writes() []catalog.Write {
@@ -35,7 +37,8 @@ func (l pendingLayers) writes() []catalog.Write {
 	return slices.Concat(l.logTail, l.outboxWrites)
 }
 
-// position returns where the state is. Its last write may be one that was applied since.
+// position returns the history position of the state. Its last write may be one that was applied
+// after the view was taken.
 func (v readView) position() historyPosition {
 	p := historyPosition{era: v.rep.Members().Era, Position: v.statePos}
 	if past := confstate.ReadEndedEras(v.state.Reader); len(past) > 0 {
@@ -47,7 +50,8 @@ func (v readView) position() historyPosition {
 	return p
 }
 
-// scope returns all that the sight shows. Where that is too much for a mark, the boot number stands for the outbox.
+// scope returns everything that the view shows. If that does not fit in a token, the boot ID stands
+// for the writes in the outbox.
 func (v readView) scope() readScope {
 	e := readScope{space: v.rep.Shard, position: v.position(), uncommitted: v.uncommitted}
 	if !e.fitsInToken() {
@@ -56,7 +60,7 @@ func (v readView) scope() readScope {
 	return e
 }
 
-// uncommittedRanges returns those of some writes that show above the state.
+// uncommittedRanges returns those of the writes that are visible in the view but not in the state.
 func (v readView) uncommittedRanges(ws []catalog.Write) []writeRange {
 	var ids []catalog.WriteID
 	for _, w := range ws {
@@ -68,8 +72,9 @@ func (v readView) uncommittedRanges(ws []catalog.Write) []writeRange {
 	return rangesOf(ids)
 }
 
-// checkCovers returns nil if the sight shows all of an extent, else ErrBehindToken or ErrTokenLost. With ErrBehindToken come the
-// spans of which it lacks a write, if that is all. has judges one write.
+// checkCovers returns nil if the view shows everything in the scope, and [ErrBehindToken] or
+// [ErrTokenLost] otherwise. If missing writes are the only reason for ErrBehindToken, it also
+// returns the ranges that contain them. The function has checks a single write.
 func (v readView) checkCovers(e readScope, has func(catalog.View, catalog.WriteID) bool) (lacking []writeRange, _ error) {
 	if e.outboxBootID != 0 && e.outboxBootID != v.rep.bootID {
 		return nil, ErrTokenLost
@@ -90,7 +95,7 @@ func (v readView) checkCovers(e readScope, has func(catalog.View, catalog.WriteI
 	return nil, nil
 }
 
-// hasRange reports whether the sight has every write of a span.
+// hasRange reports whether the view has every write of a range.
 func (v readView) hasRange(s writeRange, has func(catalog.View, catalog.WriteID) bool) bool {
 	if slices.ContainsFunc(v.uncommitted, func(o writeRange) bool { return o.writer == s.writer && o.first <= s.first && s.last <= o.last }) {
 		return true
@@ -103,19 +108,22 @@ func (v readView) hasRange(s writeRange, has func(catalog.View, catalog.WriteID)
 	return has(v.View, id)
 }
 
-// checkStillCovers is covers for what was shown or vouched for here a moment ago. A write counts, however it was decided.
+// checkStillCovers is like checkCovers for a scope that was shown or guaranteed here a moment ago.
+// A write counts whatever its outcome was.
 func (v readView) checkStillCovers(e readScope) error {
 	_, err := v.checkCovers(e, catalog.View.IsCommitted)
 	return err
 }
 
-// hasRegressed reports whether the sight lacks something of what this box has shown. Where that was of a history which
-// does not go on, it does not: what only a branch has is in the outbox before its replica ends.
+// hasRegressed reports whether the view lacks something that this box has shown. Data from a
+// history that was not continued does not count as lacking, because what only a branch has is put
+// in the outbox before its replica ends.
 func (v readView) hasRegressed(e readScope) bool {
 	return !e.isEmpty() && (v.rep.isSalvagedState() || errors.Is(v.checkStillCovers(e), ErrBehindToken))
 }
 
-// writeIDOf returns the ID of a write. It has no box if nothing of that box is decided in this sight.
+// writeIDOf returns the full ID of a write. The ID has no box if no write of that box has an
+// outcome in this view.
 func (v readView) writeIDOf(by writerID, seq uint64) catalog.WriteID {
 	for _, box := range v.WriterBoxes() {
 		if boxTagOf(box) == by.boxTag {
@@ -125,7 +133,7 @@ func (v readView) writeIDOf(by writerID, seq uint64) catalog.WriteID {
 	return catalog.WriteID{Seq: seq}
 }
 
-// checkPosition returns nil if the history that is shown goes through a point.
+// checkPosition returns nil if the visible history passes through the position p.
 func (v readView) checkPosition(p historyPosition) (err error) {
 	switch local := v.position(); {
 	case p.Index == 0:
@@ -145,7 +153,8 @@ func (v readView) checkPosition(p historyPosition) (err error) {
 	return v.checkLastWrite(p.lastWrite)
 }
 
-// checkEarlierEra judges a point of an earlier era by where that ended for this state.
+// checkEarlierEra checks a position from an earlier era against the point at which that era ended
+// for this state.
 func (v readView) checkEarlierEra(p historyPosition) error {
 	var eraFirstTerm uint64
 	for _, past := range confstate.ReadEndedEras(v.state.Reader) {
@@ -158,7 +167,7 @@ func (v readView) checkEarlierEra(p historyPosition) error {
 	return ErrTokenLost
 }
 
-// checkEntry judges a committed entry of the state's own era.
+// checkEntry checks a committed entry from the state's own era.
 func (v readView) checkEntry(p entry.Position) error {
 	term := v.rep.termInLog(p.Index)
 	switch {
@@ -167,7 +176,7 @@ func (v readView) checkEntry(p entry.Position) error {
 	case p.Index < v.statePos.Index:
 	case p.Index <= v.logTailEnd.Index && term == p.Term && v.rep.termInLog(v.logTailEnd.Index) == v.logTailEnd.Term:
 		return nil
-	case p.Term < v.statePos.Term: // a later leader has decided less
+	case p.Term < v.statePos.Term: // a later leader has committed less
 		return ErrTokenLost
 	default:
 		return ErrBehindToken
@@ -178,7 +187,8 @@ func (v readView) checkEntry(p entry.Position) error {
 	return nil
 }
 
-// checkLastWrite returns nil if a write has the same place here, as far as that is remembered.
+// checkLastWrite returns nil if the write has the same index in the local history, as far as the
+// state remembers.
 func (v readView) checkLastWrite(w lastWriteRef) error {
 	// mutant: a mark is a term and an index
 	if w.index == 0 {
@@ -195,7 +205,7 @@ func (v readView) checkLastWrite(w lastWriteRef) error {
 	return nil
 }
 
-// termInLog returns the term of an entry, zero where the log does not have it.
+// termInLog returns the term of an entry, or zero if the log does not have that entry.
 func (r *replica) termInLog(index uint64) uint64 {
 	if r.Log == nil || r.isLogLost() {
 		return 0
@@ -204,13 +214,13 @@ func (r *replica) termInLog(index uint64) uint64 {
 	return term
 }
 
-// isSalvagedState reports whether this is a stand-in, which may have holes anywhere.
+// isSalvagedState reports whether r is a salvaged state, which may have gaps anywhere.
 func (r *replica) isSalvagedState() bool {
 	held := r.replicas.get(r.Shard)
 	return held != nil && held.salvagedState == r
 }
 
-// loadLastWrite is for a state that is new here.
+// loadLastWrite initializes lastWriteRef from a state that was just opened or installed.
 func (r *replica) loadLastWrite(rd kv.Reader) {
 	id, index := catalog.View{Reader: rd}.LastSuccessfulWrite()
 	r.lastWrite.Store(&lastWriteRef{writerIDOf(id), id.Seq, index})

@@ -19,7 +19,8 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// diskReclaimer makes room on full disks: garbage goes at once, and then what people have removed.
+// diskReclaimer frees space on full disks. It first removes garbage immediately, and then purges
+// files from the trash.
 type diskReclaimer struct {
 	*nodeCore
 	eventLog    *eventLogger
@@ -27,15 +28,15 @@ type diskReclaimer struct {
 	gcRoots     *gcRoots
 	maintenance *maintenanceRunner
 
-	gcLock             *semaphore.Weighted // held while garbage is cleared away; after the two below
-	localLock          *semaphore.Weighted // held while room is made at this box
-	remoteLock         *semaphore.Weighted // held while it is made at others; guards refused
-	ledgerLock         *semaphore.Weighted // held while the ledger is brought up to date; guards census.chunks and census.removed
+	gcLock             *semaphore.Weighted // held while garbage is removed; acquired after the two below
+	localLock          *semaphore.Weighted // held while space is reclaimed on this box
+	remoteLock         *semaphore.Weighted // held while space is reclaimed on other boxes; guards recentFailures
+	ledgerLock         *semaphore.Weighted // held while the ledger is updated; guards usage.chunkVersions and usage.removedChunks
 	usage              usageCache
 	recentFailures     map[ident.ShardID]reclaimFailure
 	wake               chan struct{}             // see requestReclaim
-	lastReclaim        atomic.Pointer[time.Time] // when a write found room last
-	smallFileGraceUsed atomic.Int64              // bytes that were taken of smallFileGraceBytes
+	lastReclaim        atomic.Pointer[time.Time] // when space was last reclaimed for a write
+	smallFileGraceUsed atomic.Int64              // bytes used of smallFileGraceBytes
 }
 
 func newDiskReclaimer(b *nodeCore, d *eventLogger, s *spaceRegistry, r *gcRoots, u *maintenanceRunner) *diskReclaimer {
@@ -47,44 +48,48 @@ func newDiskReclaimer(b *nodeCore, d *eventLogger, s *spaceRegistry, r *gcRoots,
 	}
 }
 
-// serviceReclaim is the service, of level 2, by which a box clears its garbage away for a content,
-// and says what else would have to go.
+// serviceReclaim is the RPC service, from format level 2 on, through which a box removes its
+// garbage to make space for a content. The reply lists what else would have to be purged.
 const serviceReclaim = "redhen/room/1"
 
 const (
-	maxReclaimAttempts     = 16               // rounds of making room for the same bytes
-	reclaimTimeout         = 10 * time.Minute // another box may look so long for it
-	reclaimReservationTime = 15 * time.Second // chunks that are missing for long leave it to the write for which it was made
-	reclaimFailureBackoff  = time.Minute      // houses that had none are not asked for as much again
+	maxReclaimAttempts     = 16               // rounds of reclaiming for the same bytes
+	reclaimTimeout         = 10 * time.Minute // how long another box may search for space
+	reclaimReservationTime = 15 * time.Second // for this long, chunks that failed to fetch before leave reclaimed space to its write
+	reclaimFailureBackoff  = time.Minute      // houses that had no space are not asked for as much again for this long
 )
 
-// ErrCannotReclaimNow says that no room can be made now: houses are away, or copies on the move.
+// ErrCannotReclaimNow means that no space can be reclaimed now, because houses are offline or
+// copies are being moved.
 var ErrCannotReclaimNow = errors.New("no room can be made now")
 
-// ErrReclaimedTooLittle says that removed files went for an upload that did not fit in the end.
+// ErrReclaimedTooLittle means that files were purged from the trash for an upload that still did
+// not fit.
 var ErrReclaimedTooLittle = errors.New("the room that was made is too little")
 
 var errTrashTooSmall = errors.New("what was removed would not make enough room")
 
-// reclaimFailure says that the houses of a space had no room for so many bytes.
+// reclaimFailure records that the houses of a space had no free space for size bytes.
 type reclaimFailure struct {
 	size int64
 	at   time.Time
 }
 
-// isFreeSpaceReserved reports whether what is free was just made so for a write.
+// isFreeSpaceReserved reports whether the free space was just reclaimed for a write.
 func (rm *diskReclaimer) isFreeSpaceReserved() bool {
 	at := rm.lastReclaim.Load()
 	return at != nil && time.Since(*at) < reclaimReservationTime
 }
 
-// reclaimGoal is the room that a write asks for, in bytes: step now, and none unless all can be had.
+// reclaimGoal is the disk space that a write asks for, in bytes. It needs immediate bytes now, but
+// nothing should be purged unless total bytes can be made available.
 type reclaimGoal struct {
 	space            ident.ShardID
 	immediate, total int64
 }
 
-// planReclaim clears garbage away, and returns what of a person's removed files must go besides.
+// planReclaim removes garbage, and returns the items in a user's trash that must be purged in
+// addition.
 func (rm *diskReclaimer) planReclaim(ctx context.Context, author ident.AccountID, want reclaimGoal) (items []purgeCandidate, err error) {
 	if err := rm.clearGarbageFor(ctx, want.space, want.immediate); err != nil {
 		return nil, err
@@ -98,7 +103,8 @@ func (rm *diskReclaimer) planReclaim(ctx context.Context, author ident.AccountID
 	return items, nil
 }
 
-// reclaimLocal makes room on the disk here, and reports whether removed files went for it.
+// reclaimLocal frees space on the local disk, and reports whether it purged files from the trash to
+// do so.
 func (rm *diskReclaimer) reclaimLocal(ctx context.Context, author ident.AccountID, want reclaimGoal) (purged bool, err error) {
 	if err := rm.localLock.Acquire(ctx, 1); err != nil {
 		return false, err
@@ -114,12 +120,12 @@ func (rm *diskReclaimer) reclaimLocal(ctx context.Context, author ident.AccountI
 	return true, rm.clearGarbageFor(ctx, want.space, want.immediate)
 }
 
-// diskFullError is the error of a full disk on which none could be made.
+// diskFullError returns the error for a full disk on which no space could be reclaimed.
 func (rm *diskReclaimer) diskFullError(full, why error) error {
 	return fmt.Errorf("%w: %w", full, rm.explainFailure(why))
 }
 
-// explainFailure turns an error of make into what people can do something about.
+// explainFailure converts an error from reclaimLocal into one that a user can act on.
 func (rm *diskReclaimer) explainFailure(err error) error {
 	switch {
 	case rm.circle.Level() < 2:
@@ -130,7 +136,7 @@ func (rm *diskReclaimer) explainFailure(err error) error {
 	return fmt.Errorf("%w: %v", ErrCannotReclaimNow, err)
 }
 
-// purge removes rows for good, and has the diary name them.
+// purge deletes trash items permanently and lists them in the event log.
 func (rm *diskReclaimer) purge(ctx context.Context, author ident.AccountID, items []purgeCandidate) error {
 	for len(items) > 0 && ctx.Err() == nil {
 		space, op := items[0].Space, catalog.Op{Kind: catalog.Purge}
@@ -147,14 +153,15 @@ func (rm *diskReclaimer) purge(ctx context.Context, author ident.AccountID, item
 	return ctx.Err()
 }
 
-// reclaimRequest asks for room for a person's content.
+// reclaimRequest asks a box to free space for a user's content.
 type reclaimRequest struct {
 	Author  ident.AccountID  `cbor:"1,keyasint"`
 	Content manifest.Content `cbor:"2,keyasint"`
 	Space   ident.ShardID    `cbor:"3,keyasint"`
 }
 
-// reclaimOnVoters makes room for a write at as many voters as a majority needs: those where least must go.
+// reclaimOnVoters frees space for a write on as many voters as a majority needs. It picks those on
+// which the fewest items must be purged.
 func (s *Space) reclaimOnVoters(ctx context.Context, w catalog.Write) {
 	r, size := s.reclaimer, w.Op.Content.Size
 	if r.remoteLock.Acquire(ctx, 1) != nil {
@@ -174,7 +181,8 @@ func (s *Space) reclaimOnVoters(ctx context.Context, w catalog.Write) {
 	}
 }
 
-// planRemoteReclaim returns what must go for a majority of the voters to have room.
+// planRemoteReclaim returns the trash items that must be purged so that a majority of the voters
+// has free space.
 func (s *Space) planRemoteReclaim(ctx context.Context, call reclaimRequest) (items []purgeCandidate, err error) {
 	m := s.membership()
 	var holders []ident.ReplicaID
@@ -195,13 +203,14 @@ func (s *Space) planRemoteReclaim(ctx context.Context, call reclaimRequest) (ite
 	return nil, errTrashTooSmall
 }
 
-// reclaimOffer says that a box has room once the rows are gone.
+// reclaimOffer says that a box will have enough free space once the items are purged.
 type reclaimOffer struct {
 	box   ident.BoxID
 	items []purgeCandidate
 }
 
-// collectOffers returns the offers of boxes, the shortest first.
+// collectOffers collects the offers of the boxes, sorted so that the one with the fewest items is
+// first.
 func (rm *diskReclaimer) collectOffers(ctx context.Context, boxes []ident.BoxID, call reclaimRequest) []reclaimOffer {
 	ctx, cancel := context.WithTimeout(ctx, reclaimTimeout)
 	defer cancel()
@@ -221,7 +230,7 @@ func (rm *diskReclaimer) collectOffers(ctx context.Context, boxes []ident.BoxID,
 
 func (rm *diskReclaimer) serve(ctx context.Context, _ ident.BoxID, call reclaimRequest) ([]purgeCandidate, error) {
 	rest, missing := call.Content.Size, map[chunk.Hash]bool{}
-	if call.Content.Depth > 0 { // its listings
+	if call.Content.Depth > 0 { // add the size of its index chunks
 		rest += (rest/chunk.MaxSize + 1) * int64(len(chunk.Hash{}))
 	}
 	err := rm.contents.walkChunks(ctx, &call.Content, func(h chunk.Hash) {

@@ -9,13 +9,15 @@ import (
 )
 
 const (
-	// lowDiskSpaceBytes: from a disk with less room, what was removed for good goes at once.
+	// lowDiskSpaceBytes is the free space below which permanently deleted data is removed
+	// immediately.
 	lowDiskSpaceBytes = 10 << 30
-	// trimTimeout is how long the trimming of one state file may take.
+	// trimTimeout is how long trimming one state file may take.
 	trimTimeout = 5 * time.Minute
 )
 
-// clearGarbageFor removes garbage at once, unless so many bytes of a space have room.
+// clearGarbageFor removes garbage immediately, unless the space already has the given number of
+// bytes available.
 func (rm *diskReclaimer) clearGarbageFor(ctx context.Context, space ident.ShardID, bytes int64) error {
 	return rm.clearGarbageWhile(ctx, func() bool { return rm.quotas.remaining(space).Shortfall(bytes) > 0 })
 }
@@ -35,14 +37,15 @@ func (rm *diskReclaimer) clearGarbageWhile(ctx context.Context, needsSpace func(
 		if rm.updateLedger(ctx, t); needsSpace() {
 			rm.trimStates(ctx)
 		}
-		if spared == 0 { // else whoever looked at them may have let go by now
+		if spared == 0 { // otherwise, chunks that were in use may have been released by now
 			break
 		}
 	}
 	return nil
 }
 
-// trimStates gives back the room of small files that have ended: their bytes lay in the states.
+// trimStates releases the disk space of small files that no longer exist. Their contents were
+// stored inside the state files.
 func (rm *diskReclaimer) trimStates(ctx context.Context) {
 	for shard, rep := range rm.replicas.all() {
 		if shard == ident.CircleShard || rep.isTrimmed.Swap(true) {
@@ -61,14 +64,14 @@ func (rm *diskReclaimer) trimStates(ctx context.Context) {
 	}
 }
 
-// onPurged is told that something was removed for good.
+// onPurged is called when something was deleted permanently.
 func (r *replica) onPurged() {
 	r.isTrimmed.Store(false)
 	r.missing.schedulePrune()
 	r.hooks.requestReclaim()
 }
 
-// requestReclaim has garbage go if the disk is tight.
+// requestReclaim schedules the removal of garbage, which happens if the disk is low on space.
 func (rm *diskReclaimer) requestReclaim() {
 	select {
 	case rm.wake <- struct{}{}:
@@ -76,8 +79,8 @@ func (rm *diskReclaimer) requestReclaim() {
 	}
 }
 
-// runGarbageClearing does so, and tries ever more seldom while nothing may go or a box is silent.
-// It takes half of the time at most.
+// runGarbageClearing serves requestReclaim. It retries with growing delays while no garbage may be
+// removed or a box does not answer. It runs for at most half of the time.
 func (rm *diskReclaimer) runGarbageClearing(ctx context.Context) {
 	var again <-chan time.Time
 	for wait := time.Second; ; {
@@ -86,7 +89,7 @@ func (rm *diskReclaimer) runGarbageClearing(ctx context.Context) {
 			return
 		case <-rm.wake:
 			wait = time.Second
-			sleepCtx(ctx, wait) // what was written a moment ago is still on its way somewhere
+			sleepCtx(ctx, wait) // data that was just written is still being transferred
 		case <-again:
 			wait = min(2*wait, time.Hour)
 		}

@@ -22,10 +22,12 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// smallFileSize is the size of a file of one chunk in these tests.
+// smallFileSize is the size in bytes of a test file that is stored as one chunk.
 const smallFileSize = 20_000
 
-// freeSpaceFixture is a circle of level 2 with a space of a's at all its boxes.
+// freeSpaceFixture is a circle for tests of full disks and quotas. It has one space, which belongs
+// to the keeper of box a. [withFreeSpaceFixture] creates it at format level 2 with a replica at
+// every box.
 type freeSpaceFixture struct {
 	*testing.T
 	ctx      context.Context
@@ -50,7 +52,7 @@ func (w freeSpaceFixture) must(err error) {
 	}
 }
 
-// writeAndDelete writes versions of a file and removes it.
+// writeAndDelete writes the given versions of a file and then moves the file to the trash.
 func (w freeSpaceFixture) writeAndDelete(name string, versions ...[]byte) {
 	w.Helper()
 	for _, data := range versions {
@@ -67,7 +69,8 @@ func (w freeSpaceFixture) fillAllDisks() {
 	}
 }
 
-// uploadAndWrite is a write of a's keeper at a.
+// uploadAndWrite writes a file at box a as that box's keeper, announcing size as its length. It
+// returns the number of houses in which the write is durable.
 func (w freeSpaceFixture) uploadAndWrite(name string, data []byte, size int64) (copies int, err error) {
 	s := w.ownerBox.Node.Space(w.space)
 	c, err := s.UploadFor(w.ctx, w.ownerBox.Account, bytes.NewReader(data), size)
@@ -91,7 +94,8 @@ func (w freeSpaceFixture) listTrash() []catalog.TrashEntry {
 	return rows
 }
 
-// checkTrash checks what can still come back, the oldest first.
+// checkTrash checks the names in the trash. The parameter want lists them oldest first, separated
+// by spaces.
 func (w freeSpaceFixture) checkTrash(want string) {
 	w.Helper()
 	var names []string
@@ -115,7 +119,8 @@ func (w freeSpaceFixture) emptyTrash() {
 	time.Sleep(2 * time.Second)
 }
 
-// checkChunkHolders checks which boxes have a chunk.
+// checkChunkHolders checks which running boxes store data as a chunk. The parameter want lists
+// their names, separated by spaces.
 func (w freeSpaceFixture) checkChunkHolders(data []byte, want string) {
 	w.Helper()
 	var names []string
@@ -258,7 +263,7 @@ func TestReclaim_WhileHousesAreOffline(t *testing.T) {
 		mustPut(w.T, w.ctx, c, w.space, "leased", randomBytes(1, smallFileSize))
 		time.Sleep(time.Second)
 		_, err := w.ownerBox.Chunks.LeaseToHolder(chunk.HolderSetOf(string(c.Key.BoxID())), []chunk.Hash{chunk.Sum(randomBytes(1, smallFileSize))}, time.Now().Add(time.Hour).UnixMilli())
-		w.must(err) // its push may have been cut when b had answered
+		w.must(err) // explicit lease: c's push to a may have been canceled when b answered
 		w.writeAndDelete("leased")
 		w.writeAndDelete("free", randomBytes(2, smallFileSize))
 		w.writeAndDelete("last", randomBytes(3, smallFileSize))
@@ -302,7 +307,7 @@ func TestImmediateGC_KeepsChunksOfActiveUploads(t *testing.T) {
 		_, err := w.ownerBox.PreparePut(w.ctx, w.space, "waits", inPendingWrite)
 		w.must(err)
 		time.Sleep(time.Second)
-		c, second := w.circle.Box("c").Key.BoxID(), "b c" // its upload goes to one other house
+		c, second := w.circle.Box("c").Key.BoxID(), "b c" // c's upload goes to only one other house
 		if w.ownerBox.Chunks.LeaseHolders(chunk.Sum(inOfflineUpload))&chunk.HolderSetOf(string(c)) != 0 {
 			second = "a c"
 		}
@@ -323,7 +328,9 @@ func TestImmediateGC_KeepsChunksOfActiveUploads(t *testing.T) {
 	})
 }
 
-// A write's chunks come by a stream, its entry by frames: b is one of its two holders, and has not heard of it.
+// TestImmediateGC_KeepsPushedChunks covers a box that is one of the two holders of a write's chunk
+// but has not received the write's log entry. This can happen because chunks travel over streams
+// and entries travel in frames.
 func TestImmediateGC_KeepsPushedChunks(t *testing.T) {
 	withFreeSpaceFixture(t, "a b c", func(w freeSpaceFixture) {
 		a := waitForLeader(w.T, w.ctx, w.circle, w.space)
@@ -342,7 +349,8 @@ func TestImmediateGC_KeepsPushedChunks(t *testing.T) {
 	})
 }
 
-// A write waits for a space whose only house is away.
+// TestImmediateGC_KeepsChunksOfPendingWrite covers a write that waits for a space whose only holder
+// is offline.
 func TestImmediateGC_KeepsChunksOfPendingWrite(t *testing.T) {
 	withFreeSpaceFixture(t, "a b c", func(w freeSpaceFixture) {
 		b, c, data := w.circle.Box("b"), w.circle.Box("c"), randomBytes(1, smallFileSize)
@@ -362,7 +370,8 @@ func TestImmediateGC_KeepsChunksOfPendingWrite(t *testing.T) {
 	})
 }
 
-// Each box writes the same bytes again and again, while the others remove theirs for good and clear.
+// TestImmediateGC_ConcurrentWithWrites has each box write the same content repeatedly, while the
+// other boxes purge their files and collect the garbage.
 func TestImmediateGC_ConcurrentWithWrites(t *testing.T) {
 	withFreeSpaceFixture(t, "a b c", func(w freeSpaceFixture) {
 		w.circle.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 10 * time.Millisecond})
@@ -406,8 +415,9 @@ func TestReclaim_ForConcurrentUploads(t *testing.T) {
 			})
 		}
 		all.Wait()
-		// What goes makes room at three boxes, and two are enough for an upload: one that goes past a may spare a removed file.
-		// Sixteen chunks need the room of six.
+		// Purging a file frees space at three boxes, but an upload needs only two. An upload that
+		// bypasses box a may therefore spare a file in the trash. Sixteen chunk copies need the
+		// space of six purged files.
 		stay := min(max(len(w.listTrash()), 1), 3)
 		w.checkTrash(strings.Join([]string{"6", "7", "8"}[3-stay:], " "))
 		for i := range 8 {

@@ -15,24 +15,26 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// purgeCandidate is a removed file, or one in a removed folder, that may go for good to make room.
+// purgeCandidate is a file in the trash, or in a folder in the trash, that may be purged to free
+// space.
 type purgeCandidate struct {
 	Space     ident.ShardID    `cbor:"1,keyasint"`
 	TrashKey  catalog.TrashRef `cbor:"2,keyasint"`
 	Name      string           `cbor:"3,keyasint"`
-	TrashedAt int64            `cbor:"4,keyasint"` // of its removal
+	TrashedAt int64            `cbor:"4,keyasint"` // when it was moved to the trash
 }
 
-// choosePurgeCandidates returns the oldest of what a person has removed that makes room here. It looks at more of
-// it only while that is not enough: all may be too much for the memory.
+// choosePurgeCandidates returns the oldest items in a user's trash that free enough space on this
+// box. It loads more items only while those loaded are not enough, because the whole trash may not
+// fit in memory.
 func (rm *diskReclaimer) choosePurgeCandidates(ctx context.Context, author ident.AccountID, want reclaimGoal) ([]purgeCandidate, error) {
 	if rm.circle.Level() < 2 {
 		return nil, ErrOutdatedBox
 	}
 	if t, owner := rm.quotas.termsFor(want.space); author != owner && rm.quotas.ledger.RemainingFor(t, owner).LimitedBy.IsQuota() {
-		return nil, errTrashTooSmall // what the author has removed may not count against that figure
+		return nil, errTrashTooSmall // the author's trash may not count against that quota
 	}
-	if err := rm.gcLock.Acquire(ctx, 1); err != nil { // what is free must not grow meanwhile
+	if err := rm.gcLock.Acquire(ctx, 1); err != nil { // the free space must not grow in the meantime
 		return nil, err
 	}
 	defer rm.gcLock.Release(1)
@@ -49,7 +51,7 @@ func (rm *diskReclaimer) choosePurgeCandidates(ctx context.Context, author ident
 	return nil, nil
 }
 
-// chooseAmong returns the first rows that make room.
+// chooseAmong returns the first of the items that together free enough space.
 func (rm *diskReclaimer) chooseAmong(ctx context.Context, items []purgeCandidate, want reclaimGoal) (chosen []purgeCandidate, err error) {
 	var estimator gc.ReclaimEstimator
 	reps := rm.replicas.all()
@@ -88,7 +90,8 @@ func (rm *diskReclaimer) chooseAmong(ctx context.Context, items []purgeCandidate
 	return chosen, nil
 }
 
-// oldestTrashItems returns the oldest of what was removed in the spaces here that a person has alone.
+// oldestTrashItems returns the oldest trash items of the local spaces that a user owns and does not
+// share.
 func (rm *diskReclaimer) oldestTrashItems(author ident.AccountID, limit int) (items []purgeCandidate, err error) {
 	var spaces []circlestate.Space
 	err = rm.circle.ViewCircleState(func(v circlestate.View) error {
@@ -111,9 +114,10 @@ func (rm *diskReclaimer) oldestTrashItems(author ident.AccountID, limit int) (it
 	return items[:min(limit, len(items))], err
 }
 
-// dataUnder returns what ends with a node, and shows each of its contents.
+// dataUnder returns the data that would be released by purging a node, and calls visit for each of
+// its contents.
 func (r *replica) dataUnder(ctx context.Context, node catalog.NodeID, visit func(manifest.Content)) (t gc.DeletionCandidate, err error) {
-	var chunked []manifest.Content // walked later: a look at the state should be short
+	var chunked []manifest.Content // walked afterwards, to keep the read transaction short
 	err = r.State.View(func(rd kv.Reader) error {
 		for c := range (catalog.View{Reader: rd}).ContentsUnder(node) {
 			if visit(c); len(c.Chunks) > 0 {

@@ -13,7 +13,8 @@ import (
 	"redhen/raftnode/replica/replicadir"
 )
 
-// replicaReconciler has this box hold the replicas that the circle wants it to hold, and no others.
+// replicaReconciler makes this box hold exactly the replicas that the circle's placements assign to
+// it.
 type replicaReconciler struct {
 	*nodeCore
 	loop        *raftLoop
@@ -23,11 +24,12 @@ type replicaReconciler struct {
 	lifecycle   *replicaLifecycle
 	eras        *eraManager
 
-	reconcileQueued atomic.Bool            // the circle will be followed soon
-	cleanedUp       map[ident.ShardID]bool // removed spaces of which nothing is left here; cleanUpPurgedSpaces's
+	reconcileQueued atomic.Bool            // a reconciliation is already queued
+	cleanedUp       map[ident.ShardID]bool // purged spaces of which nothing is left here; owned by cleanUpPurgedSpaces
 }
 
-// scheduleReconcile has the circle shard followed soon, once for any number of entries.
+// scheduleReconcile queues a reconciliation. Any number of calls before it runs result in a single
+// one.
 func (sw *replicaReconciler) scheduleReconcile() {
 	if sw.reconcileQueued.Swap(true) {
 		return
@@ -38,8 +40,8 @@ func (sw *replicaReconciler) scheduleReconcile() {
 	})
 }
 
-// reconcileAll does what the circle shard says: who is there, and which replicas
-// this box holds. On the loop.
+// reconcileAll applies the circle state to this box: which boxes are members, and which replicas
+// this box holds. It runs on the Raft loop.
 func (sw *replicaReconciler) reconcileAll() {
 	placements := map[ident.ShardID]circlestate.Placement{}
 	first := map[ident.ShardID][]placement.Replica{}
@@ -47,7 +49,7 @@ func (sw *replicaReconciler) reconcileAll() {
 		sw.peers.UpdateFromRoster(v.Roster())
 		sw.loop.setDeparted(departedBoxesOf(v))
 		if self, _ := v.Roster().Box(sw.cfg.Box); self.Status.IsLockedOut() {
-			return nil // it keeps all that it has, whatever the others plan
+			return nil // a box that is shut out keeps all its data, whatever the others plan
 		}
 		for shard, p := range v.Placements() {
 			placements[shard] = p
@@ -67,7 +69,7 @@ func (sw *replicaReconciler) reconcileAll() {
 		return
 	}
 	if sw.replicas.get(ident.CircleShard).salvagedState != nil {
-		clear(placements) // no replica begins or ends by records that were read in part
+		clear(placements) // a partly salvaged circle state must not start or end any replica
 	}
 	for shard, p := range placements {
 		sw.reconcileShard(shard, p, first[shard])
@@ -75,8 +77,8 @@ func (sw *replicaReconciler) reconcileAll() {
 	sw.circle.notifyChanged()
 }
 
-// reconcileShard begins the replica that this box should hold, and ends one
-// that neither the placement nor the shard itself counts any more.
+// reconcileShard starts the replica that this box should hold, and ends one that neither the
+// placement nor the shard's membership lists any more.
 func (sw *replicaReconciler) reconcileShard(shard ident.ShardID, p circlestate.Placement, first []placement.Replica) {
 	if p.Lost != nil {
 		sw.reconcileLostSpace(shard, p.Lost)
@@ -90,13 +92,13 @@ func (sw *replicaReconciler) reconcileShard(shard ident.ShardID, p circlestate.P
 	}
 	g := sw.loop.groups[shard]
 	if rep := sw.replicas.get(shard); g == nil && rep != nil {
-		return // being healed
+		return // the replica is being repaired
 	}
 	if g != nil {
 		g.revivesLostSpace = false
 	}
 	if g != nil && mine != nil && mine.ID == p.EraFirstReplica && g.id != mine.ID && p.Era > g.membership.Era {
-		if shard != ident.CircleShard { // that one began its era before the directory could say so
+		if shard != ident.CircleShard { // the circle shard begins its era before the circle state can record that
 			sw.eras.beginEra(g, recovery.EraIntent{OldID: g.id, NewID: mine.ID, Era: p.Era}, func(error) {})
 		}
 		return
@@ -105,7 +107,7 @@ func (sw *replicaReconciler) reconcileShard(shard ident.ShardID, p circlestate.P
 		sw.eras.leaveOldEra(g)
 		return
 	}
-	// A directory that never heard of the number here is older than the replica.
+	// A circle state that has never heard of the local replica ID is older than the replica.
 	newer := g != nil && g.id >= p.NextReplicaID
 	if g != nil {
 		g.setPlaced(newer || mine != nil && mine.ID == g.id || shard == ident.CircleShard)
@@ -117,7 +119,7 @@ func (sw *replicaReconciler) reconcileShard(shard ident.ShardID, p circlestate.P
 		}
 	}
 	if mine != nil && mine.ID == p.EraFirstReplica && mine.ID > sw.replicaDir.HighestUsedID(shard) && replicadir.FileExists(sw.replicaDir.Replica(shard, mine.ID).BranchPath()) {
-		return // a merge broke off, and these are the records of the side that goes: an empty replica would outlive them
+		return // a merge was interrupted, and this is the losing side's circle state; an empty replica would outlive it
 	}
 	if g == nil && mine != nil && shard != ident.CircleShard {
 		err := sw.lifecycle.create(shard, mine.ID, sw.initialMembership(shard, p, first, mine.ID))
@@ -130,7 +132,8 @@ func (sw *replicaReconciler) reconcileShard(shard ident.ShardID, p circlestate.P
 	}
 }
 
-// markPlacedIDsUsed takes the numbers of the placements for used, where the box has lost its own notes; on the loop.
+// markPlacedIDsUsed marks the replica IDs in the placements as used, if the box has lost its own
+// record of them. It runs on the Raft loop.
 func (sw *replicaReconciler) markPlacedIDsUsed(placements map[ident.ShardID]circlestate.Placement) error {
 	if !replicadir.FileExists(sw.replicaDir.Path(statedir.ReplicaIDsLostFile)) || len(placements) == 0 {
 		return nil
@@ -146,7 +149,7 @@ func (sw *replicaReconciler) markPlacedIDsUsed(placements map[ident.ShardID]circ
 	}
 	rep := sw.replicas.get(ident.CircleShard)
 	if last, err := rep.Log.LastIndex(); err != nil || rep.AppliedIndex() < last || rep.salvagedState != nil || rep.currentPhase() == phaseEnding {
-		return err // its log, or the state that follows, may tell of more
+		return err // the rest of the log, or the next state, may list more IDs
 	}
 	return atomicfile.Remove(sw.replicaDir.Path(statedir.ReplicaIDsLostFile))
 }

@@ -13,21 +13,24 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// A space that was ended is removed for good after Config.EndedSpaceRetention, and then every box gives up what it has of it.
-// Its chunks are garbage from then on, unless another space names them.
+// A space that a user has ended is deleted permanently after [Config.EndedSpaceRetention]. Every
+// box then discards what it has of that space. Its chunks become garbage, unless another space
+// refers to them.
 
 const endedSpaceCheckInterval = time.Minute
 
-// endedSpaceRecord says since when this box has known of the end of a space, in its own running time: no wrong clock
-// shortens the days in which people can undo it.
+// endedSpaceRecord is a state file that records since when this box has known that a space was
+// ended. It uses the box's own uptime, so that a wrong clock cannot shorten the period in which
+// users can undo the deletion.
 type endedSpaceRecord struct {
-	Version      uint64 `cbor:"1,keyasint"` // of the space
-	UptimeMillis int64  `cbor:"2,keyasint"` // milliseconds
+	Version      uint64 `cbor:"1,keyasint"` // version of the space
+	UptimeMillis int64  `cbor:"2,keyasint"` // uptime in milliseconds
 }
 
-const maxEndedSpaceRecordBytes = 64 // bytes
+const maxEndedSpaceRecordBytes = 64
 
-// watchEndedSpaces counts the days of ended spaces at every box, since any may lead when they are over.
+// watchEndedSpaces counts the retention period of ended spaces. It runs on every box, because any
+// of them may be the leader when the period expires.
 func (sw *replicaReconciler) watchEndedSpaces(ctx context.Context) {
 	tick := time.NewTicker(endedSpaceCheckInterval)
 	defer tick.Stop()
@@ -38,7 +41,7 @@ func (sw *replicaReconciler) watchEndedSpaces(ctx context.Context) {
 		case <-tick.C:
 		}
 		var ended []circlestate.Space
-		_ = sw.circle.ViewCircleState(func(v circlestate.View) error { // without a circle there are none
+		_ = sw.circle.ViewCircleState(func(v circlestate.View) error { // without a circle, there are no spaces
 			ended = slices.DeleteFunc(v.Spaces(), func(s circlestate.Space) bool { return s.DeletedAt == 0 })
 			return nil
 		})
@@ -62,13 +65,14 @@ func (sw *replicaReconciler) purgeIfDue(ctx context.Context, s circlestate.Space
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
 	_, err := sw.proposer.ProposeCommand(ctx, circlestate.Command{PurgeSpace: &circlestate.PurgeSpace{Space: s.ID, IfVersion: s.Version}})
-	return err // it is refused where somebody undid the end just now
+	return err // the command is rejected if a user has just restored the space
 }
 
-// cleanUpPurgedSpaces takes a step for each space that was removed for good. No branch may fill a journal meanwhile.
+// cleanUpPurgedSpaces takes one cleanup step for each space that was deleted permanently. No branch
+// may write to a journal in the meantime.
 func (sw *replicaReconciler) cleanUpPurgedSpaces(ctx context.Context) (again bool) {
 	var purged []ident.ShardID
-	_ = sw.circle.ViewCircleState(func(v circlestate.View) error { // without a circle there are none
+	_ = sw.circle.ViewCircleState(func(v circlestate.View) error { // without a circle, there are no spaces
 		purged = v.PurgedSpaces()
 		return nil
 	})
@@ -83,7 +87,7 @@ func (sw *replicaReconciler) cleanUpPurgedSpaces(ctx context.Context) (again boo
 
 func (sw *replicaReconciler) cleanUpSpace(ctx context.Context, shard ident.ShardID) (done bool) {
 	held, err := callOn(ctx, sw.loopQueue, func() (bool, error) { return sw.removeReplica(shard), nil })
-	if err != nil || held || len(sw.spaces.Space(shard).outbox.PendingIDs()) > 0 { // each write ends at its next offer
+	if err != nil || held || len(sw.spaces.Space(shard).outbox.PendingIDs()) > 0 { // each pending write ends the next time that it is proposed
 		return false
 	}
 	err = errors.Join(sw.spaces.Space(shard).removeJournal(), sw.removeShardFiles(shard))
@@ -91,8 +95,8 @@ func (sw *replicaReconciler) cleanUpSpace(ctx context.Context, shard ident.Shard
 	return err == nil
 }
 
-// removeReplica ends the replica of a removed space, and reports whether there was one; on the loop. One that is between
-// two numbers or eras is left for the next time.
+// removeReplica ends the replica of a permanently deleted space, and reports whether there was one.
+// A replica that is changing its ID or era is left for the next round. It runs on the Raft loop.
 func (sw *replicaReconciler) removeReplica(shard ident.ShardID) (held bool) {
 	delete(sw.loop.failedCreates, shard)
 	rep := sw.replicas.get(shard)
@@ -102,7 +106,7 @@ func (sw *replicaReconciler) removeReplica(shard ident.ShardID) (held bool) {
 	return rep != nil
 }
 
-// removeJournal removes a journal in which nothing waits.
+// removeJournal deletes a journal that has no pending writes.
 func (s *Space) removeJournal() error {
 	s.mu.Lock()
 	s.recentWrites, s.seenIndex = nil, 0
@@ -110,8 +114,9 @@ func (s *Space) removeJournal() error {
 	return s.outbox.RemoveJournal()
 }
 
-// removeShardFiles removes the notes of a shard and all that was kept aside of it. The note of its used numbers stays: after
-// a power cut the circle's records here may show the space again for a moment.
+// removeShardFiles deletes the auxiliary state files of a shard and everything of it that was
+// quarantined. It keeps the record of used replica IDs, because after a power cut the local circle
+// state may briefly show the space again.
 func (sw *replicaReconciler) removeShardFiles(shard ident.ShardID) error {
 	for _, d := range sw.health.QuarantinedJournals() {
 		if d.Space != shard {

@@ -13,29 +13,31 @@ import (
 	"redhen/raftnode/replica/recovery"
 )
 
-// A space is lost when its boxes are gone, or the notice for its last copy is over. It goes on in a new era: from a replica
-// that comes back, or empty, by its person's word. A replica that comes back after that is of an earlier era, and comes
-// home as a branch (eras_branch.go).
+// A space is lost when its boxes are gone, or when the notice period for its last copy has expired.
+// It continues in a new era, either from a replica that comes back, or empty if its owner decides
+// so. A replica that comes back after that belongs to an earlier era, and is merged back as a
+// branch (eras_branch.go).
 
 var (
-	// ErrSpaceLost says that no box of the circle has a copy of a space.
+	// ErrSpaceLost means that no box of the circle has a copy of a space.
 	ErrSpaceLost = errors.New("no house has a copy")
-	// ErrSpaceNotLost says that a space does not begin anew, since some box may have a copy.
+	// ErrSpaceNotLost means that a space cannot be reset, because some box may have a copy.
 	ErrSpaceNotLost = errors.New("the space is not lost")
-	// ErrNoEligibleBox says that no box in reach may hold a space.
+	// ErrNoEligibleBox means that no reachable box may hold a space.
 	ErrNoEligibleBox = errors.New("no box may hold the space")
 )
 
-// isSpaceLost reports whether no box of the circle is meant to hold a space.
+// isSpaceLost reports whether no box of the circle is placed to hold a space.
 func (c *circleReader) isSpaceLost(shard ident.ShardID) (lost bool) {
-	_ = c.ViewCircleState(func(v circlestate.View) error { // without a circle nothing is known
+	_ = c.ViewCircleState(func(v circlestate.View) error { // without a circle, nothing is known
 		lost = v.IsSpaceLost(shard)
 		return nil
 	})
 	return lost
 }
 
-// errIfLost returns ErrSpaceLost where there is nothing to read from, and so nothing to write into.
+// errIfLost returns [ErrSpaceLost] if there is no copy to read from, and therefore none to write
+// to.
 func (s *Space) errIfLost() error {
 	if s.localReplica() == nil && s.fallbackReplica() == nil && s.circle.isSpaceLost(s.id) {
 		return ErrSpaceLost
@@ -43,7 +45,9 @@ func (s *Space) errIfLost() error {
 	return nil
 }
 
-// reconcileLostSpace ends a replica of a lost space that is empty or whose notice is over, and has any other go on; on the loop.
+// reconcileLostSpace handles the local replica of a lost space. It ends the replica if it is empty
+// or its notice period has expired. Otherwise it lets the space continue from that replica. It runs
+// on the Raft loop.
 func (sw *replicaReconciler) reconcileLostSpace(shard ident.ShardID, loss *circlestate.LostSpace) {
 	sw.resetSeenIndex(shard)
 	rep, g := sw.replicas.get(shard), sw.loop.groups[shard]
@@ -63,7 +67,7 @@ func (sw *replicaReconciler) reconcileLostSpace(shard ident.ShardID, loss *circl
 	}
 }
 
-// resetSeenIndex has readers here wait no more for an index of a history that has ended.
+// resetSeenIndex stops local readers from waiting for an index of a history that has ended.
 func (sw *replicaReconciler) resetSeenIndex(shard ident.ShardID) {
 	if s := sw.spaces.all()[shard]; s != nil {
 		s.mu.Lock()
@@ -72,7 +76,8 @@ func (sw *replicaReconciler) resetSeenIndex(shard ident.ShardID) {
 	}
 }
 
-// initialMembership returns the membership with which a replica begins its space, nil when it gets its state from others.
+// initialMembership returns the membership with which a replica creates its space. It returns nil
+// if the replica gets its state from other boxes.
 func (sw *replicaReconciler) initialMembership(shard ident.ShardID, p circlestate.Placement, first []placement.Replica, id ident.ReplicaID) *confstate.Membership {
 	if p.LastResetEra == 0 || p.LastResetEra != p.Era || id != p.EraFirstReplica {
 		return confstate.InitialMembership(first, id)
@@ -81,7 +86,7 @@ func (sw *replicaReconciler) initialMembership(shard ident.ShardID, p circlestat
 	return new(confstate.SingleVoter(id, sw.cfg.Box, p.Era))
 }
 
-// ResetLostSpace is Node.ResetLostSpace.
+// ResetLostSpace implements [Node.ResetLostSpace].
 func (pl *placementPlanner) ResetLostSpace(ctx context.Context, space ident.ShardID) error {
 	var s circlestate.Space
 	var p circlestate.Placement

@@ -11,7 +11,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// replicaRepairer gets from other boxes what a replica has lost: its state (this file), or a place after a lost log (repair_log.go).
+// replicaRepairer recovers from other boxes what a replica has lost: its state (this file), or its
+// position in the group after a lost log (repair_log.go).
 type replicaRepairer struct {
 	*nodeCore
 	loop          *raftLoop
@@ -23,17 +24,17 @@ type replicaRepairer struct {
 	eras          *eraManager
 }
 
-// Why a replica does not take part, while it is being healed.
+// Reasons why a replica does not take part in Raft while it is being repaired.
 var (
-	// ErrStateCorrupt says that the state file of a replica was damaged. It is kept
-	// aside; this box could not restore it, and waits for another house's.
+	// ErrStateCorrupt means that the state file of a replica was corrupt and has been quarantined.
+	// This box could not restore it, and is waiting for a copy from another house.
 	ErrStateCorrupt = errors.New("the state file is damaged")
-	// ErrLogLost says that the raft log of the box was damaged, and with it what its
-	// replicas promised. They go on with what other houses know (repair_log.go).
+	// ErrLogLost means that the box's Raft log was corrupt, so its replicas no longer know their
+	// votes and acknowledgements. They recover from what other houses know (repair_log.go).
 	ErrLogLost = errors.New("the raft log is damaged")
 )
 
-// startRepair begins to look for what a replica lacks.
+// startRepair starts recovering the replica's missing state or log in the background.
 func (h *replicaRepairer) startRepair(rep *replica) {
 	repair := h.recoverState
 	if rep.currentPhase() == phaseNoLog {
@@ -42,8 +43,8 @@ func (h *replicaRepairer) startRepair(rep *replica) {
 	h.spawn(func(context.Context) { repair(rep.replicaCtx, rep) })
 }
 
-// recoverState fetches the state of a replica whose own was damaged. Its log and its
-// votes are whole: it goes on under its number once it has a state again.
+// recoverState fetches a state for a replica whose own state was corrupt. The replica's log and
+// votes are intact, so it continues under the same replica ID once it has a state again.
 func (h *replicaRepairer) recoverState(ctx context.Context, rep *replica) {
 	path := rep.Path + statedir.SuffixRebuiltState
 	nextPooledRestore := time.Now().Add(rep.pooledRestoreDelay())
@@ -68,10 +69,11 @@ func (h *replicaRepairer) recoverState(ctx context.Context, rep *replica) {
 	}
 }
 
-// restoreRetryDelay is the least time between two tries to restore a state from what this box has.
+// restoreRetryDelay is the minimum time between two attempts to restore a state from local files.
 const restoreRetryDelay = time.Minute
 
-// canRetryRestore reports whether another try may end otherwise: there is room again, or the other houses are gone for good.
+// canRetryRestore reports whether another attempt to restore the state locally could succeed,
+// because there is free space again or the other houses are gone permanently.
 func (r *replica) canRetryRestore() bool {
 	if r.restoreErr != nil {
 		return !errors.Is(r.restoreErr, circlestate.ErrNoRoster) && r.cfg.Chunks.SpaceDeficit(0) == 0
@@ -79,7 +81,7 @@ func (r *replica) canRetryRestore() bool {
 	return r.Shard != ident.CircleShard && r.circle.IsSoleHolder(r.Shard, *cmp.Or(r.salvagedState, r).Members())
 }
 
-// fetchState brings a copy of the state that joins the log here.
+// fetchState downloads a copy of the state that is recent enough to be continued by the local log.
 func (h *replicaRepairer) fetchState(ctx context.Context, rep *replica, path string) (uint64, error) {
 	first, err := rep.Log.FirstIndex()
 	if err != nil {
@@ -87,7 +89,7 @@ func (h *replicaRepairer) fetchState(ctx context.Context, rep *replica, path str
 	}
 	last := errors.New("no other house holds it")
 	for _, box := range h.peers.SortByRTT(h.circle.boxesToAsk(rep.Shard)) {
-		if h.circle.hasDeparted(box) { // a placement names it a while longer, but what it has is another history
+		if h.circle.hasDeparted(box) { // a placement lists a departed box for a while, but its state is of another history
 			continue
 		}
 		index, err := h.stateTransfer.fetchToFile(ctx, box, stateRequest{Shard: rep.Shard, MinIndex: first - 1}, path)
@@ -99,7 +101,7 @@ func (h *replicaRepairer) fetchState(ctx context.Context, rep *replica, path str
 	return 0, last
 }
 
-// installFetchedState goes on with a fetched state; on the loop.
+// installFetchedState continues the replica with a fetched state. It runs on the Raft loop.
 func (h *replicaRepairer) installFetchedState(rep *replica, path string, index uint64) {
 	h.lifecycle.endReplica(rep, endOptions{retryDelay: restoreRetryDelay, steps: func() error {
 		err := h.recovery.JournalLoggedWrites(rep.Replica, path)

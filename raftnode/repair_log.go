@@ -15,12 +15,13 @@ import (
 	"redhen/raftnode/replica/replicadir"
 )
 
-// A replica whose log is lost does not know what it promised: for whom it voted, and which entries it
-// said it had. Where the others decide without it, it gets another number. Where they
-// cannot, it is one of two voters at most, and then its promises are known all the same (repair_vouch.go).
+// A replica whose log is lost does not know what it promised: whom it voted for, and which entries
+// it acknowledged. If the other replicas can commit without it, it gets a new replica ID. If they
+// cannot, it is one of at most two voters, and then its promises can be reconstructed
+// (repair_vouch.go).
 
-// recoverFromLostLog finds a place for a replica whose log was lost. What the log
-// alone knew of this box's own writes is put into the journal first.
+// recoverFromLostLog finds a replica ID and term with which a replica can continue after its log
+// was lost. It first moves this box's own writes that only the log knew about into the journal.
 func (h *replicaRepairer) recoverFromLostLog(ctx context.Context, rep *replica) {
 	for ctx.Err() == nil {
 		err := h.recovery.JournalOwnWrites(rep.Shard)
@@ -48,8 +49,9 @@ func (h *replicaRepairer) recoverFromLostLog(ctx context.Context, rep *replica) 
 	}
 }
 
-// raiseReadFloor asks another box for all that is decided by now. What readers here have seen before may
-// be more than the state that is left: it shows nothing again before it has as much.
+// raiseReadFloor asks another box for everything that is committed by now. Local readers may have
+// seen more than the remaining state contains, so the replica must not serve reads until it has
+// caught up that far.
 func (h *replicaRepairer) raiseReadFloor(ctx context.Context, shard ident.ShardID) error {
 	if shard == ident.CircleShard {
 		return nil
@@ -61,7 +63,8 @@ func (h *replicaRepairer) raiseReadFloor(ctx context.Context, shard ident.ShardI
 	return err
 }
 
-// restartReplica starts a replica in its new place; on the loop.
+// restartReplica restarts a replica with its new replica ID, term and state. It runs on the Raft
+// loop.
 func (h *replicaRepairer) restartReplica(rep *replica, p recovery.RestartPoint) {
 	h.lifecycle.endReplica(rep, endOptions{newID: p.ID, retryDelay: restoreRetryDelay, steps: func() error {
 		err := replicadir.RunSteps(h.recovery.RestartSteps(rep.Replica, p))
@@ -81,17 +84,20 @@ func (h *replicaRepairer) recordLogRepair(rep *replica, p recovery.RestartPoint)
 	h.health.recordRepairs(rep.Shard, m)
 }
 
-// distantTerm returns a term that nobody can have reached who has heard of none above the given one.
+// distantTerm returns a term that no replica can have reached if it has not heard of a term above
+// the given one.
 func distantTerm(term uint64) uint64 { return term + 1<<10 + rand.Uint64N(1<<10) }
 
-// Why a replica whose log is lost gets no new number.
+// Reasons why a replica whose log is lost gets no new replica ID.
 var (
 	errOldEra    = errors.New("the shard goes on in a later era")
 	errNotMember = errors.New("the others do not count this box")
 )
 
-// requestNewReplicaID has the circle count this box's replica under a new number. A state of an old era gets none in a later
-// one: it may have what nobody else has, and would be taken for theirs. That of the circle's shard waits until it is let in (Rejoin).
+// requestNewReplicaID makes the circle assign a new replica ID to this box's replica. A state from
+// an old era gets no ID in a later era, because it may have data that no other box has and would be
+// mistaken for their state. In that case, the replica of the circle shard waits until it is
+// readmitted (see [Node.Rejoin]).
 func (h *replicaRepairer) requestNewReplicaID(ctx context.Context, rep *replica) (ident.ReplicaID, error) {
 	p, err := h.stateTransfer.requestPlacement(ctx, rep.Shard)
 	switch placedID := p.ReplicaIDAt(h.cfg.Box); {
@@ -107,7 +113,7 @@ func (h *replicaRepairer) requestNewReplicaID(ctx context.Context, rep *replica)
 		switch {
 		case r.Box != h.cfg.Box:
 		case r.ID != rep.ID:
-			return r.ID, nil // decided by an earlier try; if the card forgot that, its count tells (group_watermark.go)
+			return r.ID, nil // committed by an earlier attempt; if the disk lost that, the watermark reveals it (group_watermark.go)
 		default:
 			p.Replicas[i].ID = next
 		}

@@ -16,14 +16,17 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// Where no holder of a shard has a state to give, each would wait for the others. But states are the same at all, and
-// disks seldom spoil the same record: of those that have their logs, the one with the longest fetches all files that are
-// left, and restores from them together. That log has all that was committed, and the others fetch the outcome.
+// If no holder of a shard has an intact state, each would wait for the others forever. However, the
+// state is identical on all holders, and different disks rarely corrupt the same record. Among the
+// holders that still have their logs, the one with the longest log therefore fetches all remaining
+// files and restores the state from them together. Its log has every committed entry, and the other
+// holders then fetch the result.
 
-// maxRemnantFiles is how many files one box gives.
+// maxRemnantFiles is the maximum number of files that one box contributes.
 const maxRemnantFiles = 4
 
-// pooledRestoreDelay is the time before each try; long when the last was in vain.
+// pooledRestoreDelay returns the delay before each attempt at a pooled restore. The delay is long
+// if the last attempt failed.
 func (r *replica) pooledRestoreDelay() time.Duration {
 	if r.triedPooledRestore {
 		return time.Hour
@@ -31,8 +34,9 @@ func (r *replica) pooledRestoreDelay() time.Duration {
 	return restoreRetryDelay
 }
 
-// tryPooledRestore has a stateless replica opened anew with the files of the other holders, if all have said that they
-// wait, too, and this one goes first.
+// tryPooledRestore reopens a replica that has no state, using the remaining files of the other
+// holders. It does so only if all of them report that they are waiting too, and this replica is the
+// one that goes first. It reports whether it did.
 func (h *replicaRepairer) tryPooledRestore(ctx context.Context, rep *replica) bool {
 	boxes, active := slices.AppendSeq(h.circle.boxesToAsk(rep.Shard), maps.Values(cmp.Or(rep.salvagedState, rep).Members().BoxByReplica)), h.peers.OtherMembers()
 	slices.Sort(boxes)
@@ -52,7 +56,7 @@ func (h *replicaRepairer) tryPooledRestore(ctx context.Context, rep *replica) bo
 	}
 	paths := make([]string, len(remnants))
 	for i, ref := range remnants {
-		paths[i] = fmt.Sprintf("%s%sleft%d", rep.Path, statedir.SuffixSnapshot, i) // a start removes it
+		paths[i] = fmt.Sprintf("%s%sleft%d", rep.Path, statedir.SuffixSnapshot, i) // startup removes leftovers with this name
 		if err := h.chunkSync.FetchFile(ctx, ref.Box, ref.Name, paths[i], ref.Size, ref.Hash); err != nil {
 			h.log.Warn("fetch what is left of a state", "shard", rep.Shard, "err", err)
 			removeFiles(paths[:i+1])
@@ -66,7 +70,8 @@ func (h *replicaRepairer) tryPooledRestore(ctx context.Context, rep *replica) bo
 	return true
 }
 
-// offerRemnants offers the files of a replica that waits for a state, or for its place. Its end is zero unless it could go first.
+// offerRemnants offers the files of a replica that is waiting for a state or for a new position in
+// the group. The log end in the reply is zero unless this replica could go first.
 func (r *replica) offerRemnants() stateReply {
 	phase := r.currentPhase()
 	if !phase.needsRepair() {
@@ -77,7 +82,7 @@ func (r *replica) offerRemnants() stateReply {
 		reply.LogEnd = r.LastLogPosition()
 	}
 	paths := append([]string{r.Path + statedir.SuffixStateBackup}, r.QuarantinedFiles()...)
-	if r.AppliedIndex() > 0 { // an empty one would say that no record is missing
+	if r.AppliedIndex() > 0 { // an empty state would claim that no record is missing
 		paths = slices.Insert(paths, 0, r.Path)
 	}
 	for _, path := range paths[:min(len(paths), maxRemnantFiles)] {
@@ -91,7 +96,7 @@ func (r *replica) offerRemnants() stateReply {
 	return reply
 }
 
-// removeFiles removes files that are litter at worst.
+// removeFiles deletes files and ignores errors. At worst, the files waste space.
 func removeFiles(paths []string) {
 	for _, path := range paths {
 		os.Remove(path)

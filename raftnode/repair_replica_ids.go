@@ -11,11 +11,13 @@ import (
 	"redhen/raftnode/replica/recovery"
 )
 
-// A box that was in a circle and has lost its states with the notes beside them does not know which numbers
-// it has used. The others tell it under which ones they count it, and it takes all of those for used: none of
-// them begins as if it had never voted (recreate).
+// A box that was in a circle, and has lost its states together with the accompanying state files,
+// does not know which replica IDs it has used. The other boxes tell it under which IDs they list
+// it, and it treats all of those as used. None of these replicas then starts as if it had never
+// voted (see recreate).
 
-// recoverCircleShard asks the others, until a box that was in a circle holds a replica of its shard again.
+// recoverCircleShard keeps asking the other boxes until a box that was in a circle has a replica of
+// the circle shard again.
 func (h *replicaRepairer) recoverCircleShard(ctx context.Context) {
 	for h.cfg.CircleRemains == recovery.DiskHasCircle && h.replicas.get(ident.CircleShard) == nil {
 		err := h.recreateCircleReplica(ctx)
@@ -30,6 +32,8 @@ func (h *replicaRepairer) recoverCircleShard(ctx context.Context) {
 	}
 }
 
+// recreateCircleReplica recreates the replica of the circle shard under the ID that the other boxes
+// list for this box.
 func (h *replicaRepairer) recreateCircleReplica(ctx context.Context) error {
 	p, err := h.stateTransfer.requestPlacement(ctx, ident.CircleShard)
 	if err != nil {
@@ -48,8 +52,9 @@ func (h *replicaRepairer) recreateCircleReplica(ctx context.Context) error {
 	return h.lifecycle.createAndWait(ctx, ident.CircleShard, id, nil)
 }
 
-// copyPeerCircleState gives a replica that has no log either the state of a friend. It may have to wait for all the
-// others before it votes again; for the box to know its people, one is enough.
+// copyPeerCircleState gives the circle state of another box to a replica that has no log either.
+// The replica may have to wait for all other boxes before it votes again, but one is enough for the
+// box to know its users.
 func (h *replicaRepairer) copyPeerCircleState(ctx context.Context, id ident.ReplicaID, from []ident.BoxID) error {
 	if len(from) == 0 {
 		return ErrPartitioned
@@ -63,10 +68,11 @@ func (h *replicaRepairer) copyPeerCircleState(ctx context.Context, id ident.Repl
 	return atomicfile.Rename(h.replicaDir.ShardPath(ident.CircleShard, statedir.SuffixPeerState), h.replicaDir.Replica(ident.CircleShard, id).Path)
 }
 
-// refreshStateOffers has the others offer the circle's records as they have them now, and returns those who have the
-// newest. A copy that was on offer before may lack numbers that this box has used since.
+// refreshStateOffers makes the other boxes offer their current circle state, and returns the boxes
+// that have the newest one. A copy that was offered earlier may lack replica IDs that this box has
+// used since.
 func (h *replicaRepairer) refreshStateOffers(ctx context.Context) (newest []ident.BoxID) {
-	all, _ := h.reporter.CircleStatus(ctx) // then there is nobody
+	all, _ := h.reporter.CircleStatus(ctx) // on error, there is no box to ask
 	var maxIndex uint64
 	for _, st := range all {
 		i := slices.IndexFunc(st.Shards, func(s ShardStatus) bool { return s.Shard == ident.CircleShard })

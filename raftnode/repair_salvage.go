@@ -7,11 +7,12 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// A log that was damaged is set aside, and a part of it can be read. Where one box voted alone, what can be
-// read was decided: it is applied up to the first entry that is missing. Writes of which nobody else may know
-// are offered again, as if they came from the journal.
+// A corrupt log is quarantined, and part of it may still be readable. If one box was the only
+// voter, the readable entries were committed, so they are applied up to the first gap. Writes that
+// no other box may know about are proposed again, as if they came from the journal.
 
-// salvageLog makes use of what can be read of the log, once in the life of a replica.
+// salvageLog recovers the readable entries of the corrupt log. It does so once in the lifetime of a
+// replica.
 func (h *replicaRepairer) salvageLog(rep *replica) error {
 	if rep.logSalvaged || h.cfg.SalvageLog == nil {
 		return nil
@@ -27,8 +28,8 @@ func (h *replicaRepairer) salvageLog(rep *replica) error {
 	return nil
 }
 
-// applySalvagedEntries applies the entries that can be read and follow the state, as long as this replica
-// decided alone, and returns the writes behind the first gap.
+// applySalvagedEntries applies the readable entries that follow the state, for as long as this
+// replica was the only voter. It returns the writes after the first gap.
 func (h *replicaRepairer) applySalvagedEntries(rep *replica) (rest []catalog.Write, err error) {
 	all, err := h.cfg.SalvageLog()
 	if err != nil {

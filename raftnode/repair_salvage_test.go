@@ -11,14 +11,15 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// withCrashedSingleBox runs a test in a circle of one box, whose state files have "old" and whose log alone has ten
-// notes behind it; then it is off.
+// withCrashedSingleBox runs a test on the crashed only box of a circle. Its state files contain the
+// file "old", and ten later files are only in its log. After the test, the box must recover and be
+// able to replicate to a new box.
 func withCrashedSingleBox(t *testing.T, test func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID)) {
 	withCircle(t, []string{"a"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		a := c.Box("a")
 		space := createSpace(t, ctx, c, 1)
 		mustPut(t, ctx, a, space, "old", patternBytes(100_000))
-		time.Sleep(10 * time.Second) // the states are on the disk
+		time.Sleep(10 * time.Second) // lets the states be flushed to disk
 		for i := range 10 {
 			mustPut(t, ctx, a, space, fmt.Sprintf("n%d", i), noteContent(i))
 		}
@@ -45,8 +46,8 @@ func withCrashedSingleBox(t *testing.T, test func(t *testing.T, ctx context.Cont
 
 func noteContent(i int) []byte { return []byte(strings.Repeat(fmt.Sprintf("<note %d>", i), 20)) }
 
-// The only box of a circle finds its log damaged in the middle: all that can be read of it is there
-// again, before the damage and behind it, and the box goes on.
+// TestSalvage_SingleBoxRecoversCorruptLog corrupts the middle of the log of a circle's only box.
+// The box must recover every readable entry before and after the corruption, and keep working.
 func TestSalvage_SingleBoxRecoversCorruptLog(t *testing.T) {
 	withCrashedSingleBox(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a := c.Box("a")
@@ -78,7 +79,8 @@ func TestSalvage_SingleBoxRecoversCorruptLog(t *testing.T) {
 	})
 }
 
-// The log of the only box is gone altogether: the box goes on with what its states have.
+// TestSalvage_SingleBoxContinuesWithoutLog deletes the whole log of a circle's only box. The box
+// must continue from its state files.
 func TestSalvage_SingleBoxContinuesWithoutLog(t *testing.T) {
 	withCrashedSingleBox(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a := c.Box("a")
@@ -91,7 +93,7 @@ func TestSalvage_SingleBoxContinuesWithoutLog(t *testing.T) {
 	})
 }
 
-// The power goes in the middle of it, again and again.
+// TestSalvage_SurvivesPowerCuts cuts the power repeatedly while a box salvages its log.
 func TestSalvage_SurvivesPowerCuts(t *testing.T) {
 	withCrashedSingleBox(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a := c.Box("a")

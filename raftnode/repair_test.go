@@ -14,7 +14,8 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// corruptMatchingFiles turns one bit in each 512 bytes of every file that matches, behind the first two pages.
+// corruptMatchingFiles flips one bit in every fifth byte of each file that matches pattern. It
+// leaves the first two pages intact.
 func corruptMatchingFiles(t *testing.T, pattern string) {
 	t.Helper()
 	files, err := filepath.Glob(pattern)
@@ -35,6 +36,8 @@ func corruptMatchingFiles(t *testing.T, pattern string) {
 	}
 }
 
+// withRepairScenario runs fn in a circle of three houses that hold 30 files. It then checks that
+// box b works and is a complete voter again.
 func withRepairScenario(t *testing.T, fn func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID)) {
 	withCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 3)
@@ -51,6 +54,8 @@ func withRepairScenario(t *testing.T, fn func(t *testing.T, ctx context.Context,
 	})
 }
 
+// replicaFailureAt returns the reason why a box's replica has stopped, or "" if the replica is
+// healthy.
 func replicaFailureAt(t *testing.T, ctx context.Context, b *raftnodetest.Box, shard ident.ShardID) string {
 	t.Helper()
 	st, err := b.Node.Status(ctx)
@@ -78,7 +83,7 @@ func TestRepair_FetchesCorruptStateFromPeer(t *testing.T) {
 				if err := b.Log.Compact(shard, 3); err != nil {
 					t.Fatal(err)
 				}
-				for range 80 { // until the log takes a fresh segment, a start brings back what was cut
+				for range 80 { // fills a log segment; until then a restart undoes the compaction
 					mustPut(t, ctx, b, space, "again", noteContent(0))
 				}
 				b.Stop()
@@ -117,20 +122,22 @@ func TestRepair_LostLogGetsNewReplicaID(t *testing.T) {
 	})
 }
 
-// startDroppingSyncs returns a box whose disk lies from now on, and the number of its replica.
+// startDroppingSyncs makes the disk of box b acknowledge syncs without performing them. It returns
+// the box and the ID of its replica.
 func startDroppingSyncs(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) (*raftnodetest.Box, ident.ReplicaID) {
 	t.Helper()
 	b := c.Box("b")
 	waitUntil(t, ctx, "all is quiet", func() bool { return isCompleteVoter(t, ctx, c, space, b) })
-	time.Sleep(10 * time.Second) // the states are on the disk
+	time.Sleep(10 * time.Second) // lets the states be flushed to disk
 	if err := b.Disk.StartDroppingSyncs(); err != nil {
 		t.Fatal(err)
 	}
 	return b, replicaIDAt(t, ctx, b, space)
 }
 
-// A disk that acknowledged the end of the log and lost it leaves a log that looks
-// whole. The leader knows better: the replica gives its number up, and goes on.
+// TestRepair_TruncatedLogGetsNewReplicaID covers a disk that acknowledged the last log entries and
+// then lost them, which leaves a log that looks intact. The leader knows that the replica had more,
+// so the replica must continue under a new replica ID.
 func TestRepair_TruncatedLogGetsNewReplicaID(t *testing.T) {
 	withRepairScenario(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		b, before := startDroppingSyncs(t, ctx, c, space)
@@ -138,7 +145,7 @@ func TestRepair_TruncatedLogGetsNewReplicaID(t *testing.T) {
 			mustPut(t, ctx, c.Box("a"), space, fmt.Sprintf("l%d", i), []byte("acknowledged"))
 			mustPut(t, ctx, b, space, fmt.Sprintf("m%d", i), []byte("its own"))
 		}
-		b.CutPower() // before a state file has them
+		b.CutPower() // before the entries reach a state file
 		if err := b.Start(); err != nil {
 			t.Fatal(err)
 		}
@@ -150,8 +157,9 @@ func TestRepair_TruncatedLogGetsNewReplicaID(t *testing.T) {
 	})
 }
 
-// The disk fills up just when a replica has to give its number up, and a write is under way: that waits
-// until there is room, and nothing that the box had said is lost.
+// TestRepair_NewReplicaIDWaitsForFreeSpace fills the disk just when a replica needs a new replica
+// ID and a write is in progress. The repair must wait for free space, and nothing that the box
+// acknowledged may be lost.
 func TestRepair_NewReplicaIDWaitsForFreeSpace(t *testing.T) {
 	withRepairScenario(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		b, before := startDroppingSyncs(t, ctx, c, space)
@@ -159,7 +167,7 @@ func TestRepair_NewReplicaIDWaitsForFreeSpace(t *testing.T) {
 			mustPut(t, ctx, c.Box("a"), space, fmt.Sprintf("l%d", i), []byte("acknowledged"))
 		}
 		waitUntil(t, ctx, "b has acknowledged them", func() bool { return isCompleteVoter(t, ctx, c, space, b) })
-		b.CutPower() // before a state file has them
+		b.CutPower() // before the entries reach a state file
 		c.Mesh.Partition([]ident.BoxID{b.Key.BoxID()})
 		if err := b.Start(); err != nil {
 			t.Fatal(err)
@@ -170,9 +178,9 @@ func TestRepair_NewReplicaIDWaitsForFreeSpace(t *testing.T) {
 			_, _, err := b.Put(ctx, space, "meanwhile", []byte("under way"))
 			putErr <- err
 		}()
-		time.Sleep(time.Second) // it counts as together still
+		time.Sleep(time.Second) // b does not consider itself partitioned yet
 		c.Mesh.Heal()
-		for _, o := range []string{"a", "c"} { // it hears the others, who do not hear it: the write waits
+		for _, o := range []string{"a", "c"} { // b can receive but not send, so the write waits
 			c.Mesh.CutLink(b.Key.BoxID(), c.Box(o).Key.BoxID())
 		}
 		waitUntil(t, ctx, "the new number waits for room", func() bool {

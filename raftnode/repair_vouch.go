@@ -20,58 +20,64 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// Of two voters, each was needed for every decision. So one that has its log knows all that the other,
-// whose log is lost, can have promised: every entry that was committed stands in it, and nobody was
-// elected without its vote. It vouches for the other: it moves to a later term, in which no answer
-// from before counts, and gives its state with all that its log has. The other goes on from there under its old number.
+// With two voters, both were needed for every decision. The voter that still has its log therefore
+// knows everything that the other one, whose log is lost, can have promised: every committed entry
+// is in its log, and no leader was elected without its vote. It vouches for the other voter. It
+// moves to a later term, in which no earlier response counts, and hands over its state with its
+// whole log applied. The other voter continues from there under its old replica ID.
 //
-// Where one voted alone, or the membership was being changed, no single box can know so much. Then all must answer,
-// and whoever has most vouches; that may be the replica itself, which then goes on with what it has.
+// If there was only one voter, or a membership change was in progress, no single box can know that
+// much. Then all boxes must answer, and the one with the longest log vouches. That may be the
+// replica itself, which then continues with what it has.
 
-// serviceVouch is the service by which a box whose log is lost asks what it may go on with.
+// serviceVouch is the RPC service through which a box whose log is lost asks what it may continue
+// with.
 const serviceVouch = "redhen/vouch/1"
 
-// vouchRequest is asked by the box of a replica whose log is lost; with Most, of the one that
-// has most by everybody's word.
+// vouchRequest is sent by the box of a replica whose log is lost. WantVouch asks the receiver to
+// vouch. It is set for the box that has the longest log according to all answers.
 type vouchRequest struct {
 	Shard     ident.ShardID   `cbor:"1,keyasint"`
 	Replica   ident.ReplicaID `cbor:"2,keyasint"`
 	WantVouch bool            `cbor:"3,keyasint,omitempty"`
-	Term      uint64          `cbor:"4,keyasint,omitempty"` // the highest that anybody told of
-	Era       uint64          `cbor:"5,keyasint,omitempty"` // of the replica
+	Term      uint64          `cbor:"4,keyasint,omitempty"` // the highest term that any box reported
+	Era       uint64          `cbor:"5,keyasint,omitempty"` // the era of the asking replica
 }
 
-// vouchReply says how a shard stands without that replica, and with Vouched what it begins with.
+// vouchReply describes the shard's quorum without the asking replica. If Vouched is set, it also
+// says what that replica continues with.
 type vouchReply struct {
 	Verdict quorumVerdict  `cbor:"1,keyasint"`
-	End     entry.Position `cbor:"2,keyasint"` // of the log here; of the state where the log is lost, too
+	End     entry.Position `cbor:"2,keyasint"` // end of the responder's log, or of its state if its log is lost too
 	Term    uint64         `cbor:"3,keyasint,omitempty"`
 
 	Vouched  bool        `cbor:"4,keyasint,omitempty"`
-	Snapshot snapshotRef `cbor:"5,keyasint"` // a state that ends where End says
+	Snapshot snapshotRef `cbor:"5,keyasint"` // a state that ends at End
 }
 
-// quorumVerdict is how a shard stands without one replica, as far as one box can know.
+// quorumVerdict says whether a shard can commit without one replica, as far as a single box can
+// know.
 type quorumVerdict uint8
 
 const (
-	verdictNoReplica        quorumVerdict = 0 // this box holds none of it
-	verdictUnknown          quorumVerdict = 1 // it cannot say: its own replica is being healed, or does not know the other one
-	verdictLogLostToo       quorumVerdict = 2 // its log is lost as well
-	verdictOthersHaveQuorum quorumVerdict = 3 // the others decide without it
-	verdictResponderSawAll  quorumVerdict = 4 // nothing was decided without the replica here
-	verdictResponderMayLag  quorumVerdict = 5 // something may have been
+	verdictNoReplica        quorumVerdict = 0 // the responder has no replica of the shard
+	verdictUnknown          quorumVerdict = 1 // the responder's replica is being repaired, or does not know the asker
+	verdictLogLostToo       quorumVerdict = 2 // the responder's log is lost too
+	verdictOthersHaveQuorum quorumVerdict = 3 // the other replicas can commit without the asker
+	verdictResponderSawAll  quorumVerdict = 4 // nothing was committed without the responder's replica
+	verdictResponderMayLag  quorumVerdict = 5 // something may have been committed without the responder's replica
 )
 
-// errOthersHaveQuorum says that the others decide: they give the replica a new number.
+// errOthersHaveQuorum means that the other replicas can commit, and will give the replica a new
+// replica ID.
 var errOthersHaveQuorum = errors.New("the others decide without it")
 
-// vouchReplies is what the other boxes say to one whose log is lost.
+// vouchReplies collects the replies that a box whose log is lost gets from the other boxes.
 type vouchReplies struct {
-	best          vouchReply // of the one that has most
+	best          vouchReply // the reply of the box with the longest log
 	bestBox       ident.BoxID
-	maxTerm       uint64 // the highest that anybody told of
-	unansweredErr error  // why somebody did not say
+	maxTerm       uint64 // the highest term that any box reported
+	unansweredErr error  // why some box gave no usable reply
 }
 
 func (a *vouchReplies) add(box ident.BoxID, r vouchReply) {
@@ -82,7 +88,7 @@ func (a *vouchReplies) add(box ident.BoxID, r vouchReply) {
 	}
 }
 
-// findResumePoint asks the other boxes what a replica of this box may go on with.
+// findResumePoint asks the other boxes with which term and state a local replica may continue.
 func (h *replicaRepairer) findResumePoint(ctx context.Context, rep *replica) (recovery.RestartPoint, error) {
 	if rep.IsSoleVoter() {
 		if err := h.salvageLog(rep); err != nil {
@@ -112,7 +118,8 @@ func (h *replicaRepairer) findResumePoint(ctx context.Context, rep *replica) (re
 	return h.chooseFromAllReplies(ctx, rep, all)
 }
 
-// chooseFromAllReplies judges when all have answered, and none could tell alone.
+// chooseFromAllReplies picks the resume point when all boxes have answered and none could decide
+// alone.
 func (h *replicaRepairer) chooseFromAllReplies(ctx context.Context, rep *replica, all vouchReplies) (recovery.RestartPoint, error) {
 	mine := rep.AppliedPosition()
 	ahead := all.best.End.Compare(mine)
@@ -134,7 +141,7 @@ func (h *replicaRepairer) requestVouch(ctx context.Context, box ident.BoxID, q v
 	return r, err
 }
 
-// resumeFromBox has a box vouch for the replica, and fetches the state to go on with.
+// resumeFromBox asks a box to vouch for the replica, and fetches the state to continue with.
 func (h *replicaRepairer) resumeFromBox(ctx context.Context, rep *replica, box ident.BoxID, term uint64) (recovery.RestartPoint, error) {
 	r, err := h.requestVouch(ctx, box, vouchRequest{Shard: rep.Shard, Replica: rep.ID, WantVouch: true, Term: term, Era: rep.Members().Era})
 	if err == nil && !r.Vouched {
@@ -168,7 +175,8 @@ func (h *replicaRepairer) serveVouch(ctx context.Context, from ident.BoxID, q vo
 	return r, err
 }
 
-// assessQuorum tells how the shard stands without a replica of another box; by the applier.
+// assessQuorum determines whether the shard can commit without a replica of another box. It runs on
+// the applier.
 func (r *replica) assessQuorum(from ident.BoxID, q vouchRequest) vouchReply {
 	reply := vouchReply{Verdict: verdictUnknown, End: r.LastLogPosition()}
 	if v := r.published.Load(); v != nil {
@@ -181,12 +189,12 @@ func (r *replica) assessQuorum(from ident.BoxID, q vouchRequest) vouchReply {
 	current := all[0]
 	known := len(current.BoxByReplica) == 0 || slices.ContainsFunc(all, func(m confstate.Membership) bool { return m.HasReplica(q.Replica) })
 	switch others := !slices.ContainsFunc(all, func(m confstate.Membership) bool { return !m.HasQuorumWithout(q.Replica) }); {
-	case current.HasReplica(q.Replica) && current.BoxByReplica[q.Replica] != from: // it asks for another box's
-	case !known && q.Era > current.Era: // the one here is of an era that is over
+	case current.HasReplica(q.Replica) && current.BoxByReplica[q.Replica] != from: // the box is asking about another box's replica
+	case !known && q.Era > current.Era: // the local replica belongs to an era that has ended
 		return vouchReply{}
 	case others && current.IsVoter(r.ID) && !r.isPartitioned():
 		reply.Verdict = verdictOthersHaveQuorum
-	case !known && (q.WantVouch || q.Era < current.Era): // what is here may not follow from what is there
+	case !known && (q.WantVouch || q.Era < current.Era): // the local state may not descend from the asker's
 	case len(all) == 1 && current.QuorumRequiresBoth(r.ID, q.Replica):
 		reply.Verdict = verdictResponderSawAll
 	default:
@@ -195,7 +203,8 @@ func (r *replica) assessQuorum(from ident.BoxID, q vouchRequest) vouchReply {
 	return reply
 }
 
-// memberships returns the membership that is in force, and those that the rest of the log leads to.
+// memberships returns the current membership, followed by those that the unapplied part of the log
+// leads to.
 func (r *replica) memberships() ([]confstate.Membership, error) {
 	all := []confstate.Membership{*r.Members()}
 	err := r.ForEachUnappliedEntry(func(e *pb.Entry) error {
@@ -210,7 +219,7 @@ func (r *replica) memberships() ([]confstate.Membership, error) {
 	return all, err
 }
 
-// vouch moves the group here to a later term, and offers the state with all that its log has.
+// vouch moves the local group to a later term, and offers the state with the whole log applied.
 func (h *replicaRepairer) vouch(ctx context.Context, rep *replica, from ident.BoxID, q vouchRequest, r vouchReply) vouchReply {
 	r.Term, _ = callOn(ctx, h.loopQueue, func() (uint64, error) { return h.loop.jumpToDistantTerm(rep, q), nil })
 	if r.Term == 0 {
@@ -224,8 +233,10 @@ func (h *replicaRepairer) vouch(ctx context.Context, rep *replica, from ident.Bo
 	return r
 }
 
-// jumpToDistantTerm moves the group to a term that the lost replica never heard of, zero when it is gone; on the loop. Any word
-// of a later term ends what was said in earlier ones, and this one asks for nothing else.
+// jumpToDistantTerm moves the group to a term that the replica with the lost log has never heard
+// of, and returns that term. It returns zero if the group is gone. It runs on the Raft loop. Any
+// message with a later term invalidates what was said in earlier terms, and the message used here
+// has no other effect.
 func (l *raftLoop) jumpToDistantTerm(rep *replica, q vouchRequest) uint64 {
 	g := l.groupOf(rep)
 	if g == nil || rep.failure() != nil {
@@ -239,8 +250,9 @@ func (l *raftLoop) jumpToDistantTerm(rep *replica, q vouchRequest) uint64 {
 	return term
 }
 
-// snapshotAtLogEnd offers a copy of the state to which all was applied that the log has, committed or not: there is nobody
-// who could have decided otherwise. By the applier.
+// snapshotAtLogEnd offers a copy of the state with the whole log applied, whether committed or not.
+// That is safe because no other replica could have committed anything different. It runs on the
+// applier.
 func (r *replica) snapshotAtLogEnd() (*localSnapshot, error) {
 	path := r.Path + statedir.SuffixSnapshot + "end"
 	if _, err := r.State.WriteSnapshot(path); err != nil {

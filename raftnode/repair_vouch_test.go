@@ -12,7 +12,7 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// restartWithoutLog pulls the plug of boxes, takes their raft logs away, and starts them again.
+// restartWithoutLog crashes the boxes, deletes their Raft logs and starts them again.
 func restartWithoutLog(t *testing.T, boxes ...*raftnodetest.Box) {
 	t.Helper()
 	for _, b := range boxes {
@@ -38,18 +38,19 @@ func waitForRepair(t *testing.T, ctx context.Context, shard ident.ShardID, boxes
 	}
 }
 
-// Of two houses one loses its log. Nobody decides without it, and no person does anything: the other
-// house knows what it promised.
+// TestVouch_OtherOfTwoHousesVouchesForLostLog deletes the log of one of two houses. Nothing can be
+// committed without that house, but recovery must need no user action, because the other house
+// knows what the first one had acknowledged.
 func TestVouch_OtherOfTwoHousesVouchesForLostLog(t *testing.T) {
 	for _, loser := range []string{"a", "b"} {
 		t.Run(loser, func(t *testing.T) {
 			withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 				waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
 				space := createSpace(t, ctx, c, 2)
-				time.Sleep(10 * time.Second) // the states are on the disk
+				time.Sleep(10 * time.Second) // lets the states be flushed to disk
 				before := map[ident.ShardID]ident.ReplicaID{}
 				lost := c.Box(loser)
-				for i := range 20 { // the last ones are in the logs alone
+				for i := range 20 { // the last writes are only in the logs
 					if copies := mustPut(t, ctx, c.AllBoxes()[i%2], space, fmt.Sprintf("f%d", i), patternBytes(i*3_000+1)); copies != 2 {
 						t.Fatalf("kept in %d houses", copies)
 					}
@@ -70,8 +71,8 @@ func TestVouch_OtherOfTwoHousesVouchesForLostLog(t *testing.T) {
 					}
 				}
 				waitUntil(t, ctx, "complete", func() bool { ok, err := c.AllReplicasComplete(ctx, space); return ok && err == nil })
-				waitUntilOK(t, ctx, "the same", func() (bool, error) { return c.StatesEqual(space) }) // one may lag for a moment
-				c.Mesh.Partition([]ident.BoxID{lost.Key.BoxID()})                                     // it has all by itself
+				waitUntilOK(t, ctx, "the same", func() (bool, error) { return c.StatesEqual(space) }) // a replica may lag briefly
+				c.Mesh.Partition([]ident.BoxID{lost.Key.BoxID()})                                     // the box must have every file locally
 				for i := range 20 {
 					mustGet(t, ctx, lost, space, fmt.Sprintf("f%d", i), patternBytes(i*3_000+1))
 				}
@@ -80,7 +81,8 @@ func TestVouch_OtherOfTwoHousesVouchesForLostLog(t *testing.T) {
 	}
 }
 
-// A house that has just joined does not vote yet when the only voter loses its log.
+// TestVouch_LearnerVouchesForSoleVoter has the only voter lose its log while a house that has just
+// joined is still a learner.
 func TestVouch_LearnerVouchesForSoleVoter(t *testing.T) {
 	withCircleConfig(t, raftnodetest.Config{SecondVoterDelay: time.Hour}, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		a, b := c.Box("a"), c.Box("b")
@@ -103,12 +105,13 @@ func TestVouch_LearnerVouchesForSoleVoter(t *testing.T) {
 		mustPut(t, ctx, b, space, "after", []byte("goes on"))
 		mustGet(t, ctx, a, space, "after", []byte("goes on"))
 		if len(c.Logs.Find("b", "vouches for a replica whose log is lost")) == 0 || len(c.Logs.Find("", "states have parted")) > 0 {
-			t.Error("a went on without asking b") // a branch would bring the files home all the same
+			t.Error("a went on without asking b") // the files alone prove nothing: a branch merge would restore them too
 		}
 	})
 }
 
-// The power failed in all houses, and took all logs: they go on with the states that they have.
+// TestVouch_AllHousesLoseTheirLogs simulates a power failure that destroys the log in every house.
+// The houses must continue from their state files.
 func TestVouch_AllHousesLoseTheirLogs(t *testing.T) {
 	for _, names := range [][]string{{"a", "b"}, {"a", "b", "c"}} {
 		t.Run(fmt.Sprint(len(names)), func(t *testing.T) { checkRecoveryFromAllLogsLost(t, names) })
@@ -122,7 +125,7 @@ func checkRecoveryFromAllLogsLost(t *testing.T, names []string) {
 		for i := range 10 {
 			mustPut(t, ctx, c.AllBoxes()[i%2], space, fmt.Sprintf("f%d", i), patternBytes(i*3_000+1))
 		}
-		time.Sleep(10 * time.Second) // the states are on the disk
+		time.Sleep(10 * time.Second) // lets the states be flushed to disk
 		restartWithoutLog(t, c.AllBoxes()...)
 		waitForRepair(t, ctx, ident.CircleShard, c.AllBoxes()...)
 		waitForRepair(t, ctx, space, c.AllBoxes()...)
@@ -135,7 +138,8 @@ func checkRecoveryFromAllLogsLost(t *testing.T, names []string) {
 	})
 }
 
-// A box that hears nobody does not vouch for a replica of which it never heard: that may be of another era.
+// TestVouch_RefusedForUnknownReplica checks that a partitioned box does not vouch for a replica
+// that it has never heard of. Such a replica may belong to another era.
 func TestVouch_RefusedForUnknownReplica(t *testing.T) {
 	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
@@ -153,8 +157,9 @@ func TestVouch_RefusedForUnknownReplica(t *testing.T) {
 	})
 }
 
-// A house whose log is lost is given up, and comes home at once: the other one has just begun to go on without its vote,
-// and cannot without its word. It is not gone before that is decided.
+// TestRejoin_VoterStaysUntilRemovalCommits has a house that lost its log rejoin right after it was
+// declared lost. The other house has just begun to remove its vote and cannot commit that change
+// without it. The vote must remain until the change is committed.
 func TestRejoin_VoterStaysUntilRemovalCommits(t *testing.T) {
 	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)

@@ -19,44 +19,44 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// replica is one replica of this box as everybody but raft sees it: its state,
-// its membership, and one goroutine that applies what raft committed. All its
-// methods are safe for concurrent use.
+// replica is one local replica as everything except Raft sees it: its state, its membership, and
+// the applier, a goroutine that applies committed entries. All its methods are safe for concurrent
+// use.
 type replica struct {
 	*replicadir.Replica
 	*nodeCore
 	loop *raftLoop
 
 	published   atomic.Pointer[publishedStatus]
-	applyQueue  *workQueue // for the applier
-	flushFailed bool       // the applier's: the last flush failed
-	lastFlush   time.Time  // the applier's: when the last one was done
+	applyQueue  *workQueue // applyQueue for the applier
+	flushFailed bool       // the last flush failed; owned by the applier
+	lastFlush   time.Time  // when the last flush completed; owned by the applier
 	missing     *missingChunks
 	catalogInfo catalogInfo
 	lastWrite   atomic.Pointer[lastWriteRef]
-	replicaCtx  context.Context // ends with the replica, and with the Node
+	replicaCtx  context.Context // canceled when the replica or the Node ends
 	end         context.CancelFunc
 
-	// Set as it is opened.
-	salvagedState      *replica // answers people here while the state is damaged; nil: nothing does
-	restoreErr         error    // why what this box has of the state could not be used
-	triedPooledRestore bool     // it was tried with the files of the other holders (repair_pool.go)
+	// The following fields are set when the replica is opened.
+	salvagedState      *replica // serves local users while the state is corrupt; may be nil
+	restoreErr         error    // why the local remains of the state could not be used
+	triedPooledRestore bool     // a restore with the other holders' files was attempted (repair_pool.go)
 
-	pooledFiles []string // such files, for the replica that follows; set on the loop as this one ends
+	pooledFiles []string // other holders' files for the successor; set on the loop as this replica ends
 
 	lastBackup   atomic.Pointer[backupAttempt]
-	salvagedTail struct { // what salvagedLogWrites returns
+	salvagedTail struct { // cached result of salvagedLogWrites
 		sync.Once
 		writes []catalog.Write
 	}
 
-	isTrimmed  atomic.Bool // nothing was removed for good since the state gave its room back
+	isTrimmed  atomic.Bool // nothing was deleted permanently since the state file was last trimmed
 	hasPurged  atomic.Bool // something was deleted permanently since the last round of runEraser
-	trimFailed atomic.Bool // it could not
+	trimFailed atomic.Bool // the last attempt to trim the state file failed
 
-	logSalvaged bool // the healer's: what can be read of the lost log was used
+	logSalvaged bool // the readable part of the lost log was recovered; owned by the repairer
 
-	visibleTail struct { // what undecided returned last
+	visibleTail struct { // cached result of unappliedLogWrites
 		sync.Mutex
 		end     entry.Position
 		applied uint64
@@ -66,13 +66,13 @@ type replica struct {
 	mu                 sync.Mutex
 	phase              replicaPhase
 	failErr            error          // why this replica stopped; nil while it works
-	changeCh           chan struct{}  // closed and renewed at every change
-	snapshot           *localSnapshot // the last one made here, while it is fresh
-	logEndSnapshot     *localSnapshot // with all that the log had, for a replica whose log is lost
-	snapshotInProgress bool           // one is being made
+	changeCh           chan struct{}  // closed and replaced at every change
+	snapshot           *localSnapshot // the last snapshot made here, while it is fresh
+	logEndSnapshot     *localSnapshot // snapshot with the whole log applied, for a replica whose log is lost
+	snapshotInProgress bool           // a snapshot is being made
 }
 
-// publishedStatus is what a group last said of itself.
+// publishedStatus is the status that a Raft group last published for other goroutines.
 type publishedStatus struct {
 	leaderID        ident.ReplicaID
 	leaderBox       ident.BoxID
@@ -81,16 +81,17 @@ type publishedStatus struct {
 	diverged        bool
 	term            uint64
 	applied         uint64
-	matchIndex      map[ident.ReplicaID]uint64 // matched index, at the leader
+	matchIndex      map[ident.ReplicaID]uint64 // match index of each replica; set on the leader
 	lastIndex       uint64
-	leaderlessSince time.Time // since when no leader is known; zero while one is
+	leaderlessSince time.Time // since when no leader has been known; zero while one is
 
-	leaderChanged <-chan struct{} // closed when lead is another
+	leaderChanged <-chan struct{} // closed when the leader changes
 }
 
-// loadCatalogInfo takes level, time and last write from a state that is new here.
+// loadCatalogInfo reads the format level, the time and the last write from a state that was just
+// opened or installed.
 func (r *replica) loadCatalogInfo() {
-	_ = r.State.View(func(rd kv.Reader) error { // damage stops the replica by itself
+	_ = r.State.View(func(rd kv.Reader) error { // corruption stops the replica through its own callback
 		r.catalogInfo.update(catalog.View{Reader: rd}, r.now())
 		if r.Shard != ident.CircleShard {
 			r.loadLastWrite(rd)
@@ -99,12 +100,12 @@ func (r *replica) loadCatalogInfo() {
 	})
 }
 
-// onWriteApplied is told of each write that is applied, before any reader sees it.
+// onWriteApplied is called for each applied write, before any reader sees it.
 func (r *replica) onWriteApplied(v catalog.View, index uint64, w *catalog.Write, res entry.Result, holders []ident.BoxID) {
 	if res.IsCommitted() && !res.Write.Status.IsRejected() && res.Write.Index == index {
 		r.lastWrite.Store(&lastWriteRef{writerIDOf(w.ID), w.ID.Seq, index})
 	}
-	if res.IsCommitted() { // the bytes of a refused one are kept, too
+	if res.IsCommitted() { // the content of a rejected write is kept too
 		r.missing.enqueue(index, w.Op.Content, holders)
 	}
 	if r.catalogInfo.update(v, r.now()) {
@@ -116,8 +117,8 @@ func (r *replica) onWriteApplied(v catalog.View, index uint64, w *catalog.Write,
 	}
 }
 
-// runApplier applies what is put to work until the replica ends, and then what is left:
-// its files are closed and removed by it.
+// runApplier is the applier. It executes queued work until the replica ends, and then the work that
+// is left, which closes and removes the replica's files.
 func (r *replica) runApplier(nodeCtx context.Context) {
 	for {
 		select {
@@ -136,8 +137,8 @@ func (r *replica) runApplier(nodeCtx context.Context) {
 	}
 }
 
-// fail stops this replica, not the box: it takes part in nothing more and its
-// status carries the reason.
+// fail stops this replica, but not the box. The replica takes no further part in Raft, and its
+// status reports err.
 func (r *replica) fail(err error) {
 	r.mu.Lock()
 	first := r.failErr == nil
@@ -163,7 +164,7 @@ func (r *replica) failure() error {
 	return r.failErr
 }
 
-// notifyChanged wakes everybody who waits for a change of this replica.
+// notifyChanged wakes all goroutines that wait for a change of this replica.
 func (r *replica) notifyChanged() {
 	r.activity.raise()
 	r.mu.Lock()
@@ -172,13 +173,14 @@ func (r *replica) notifyChanged() {
 	r.changeCh = make(chan struct{})
 }
 
+// changes returns a channel that is closed at the next change of this replica.
 func (r *replica) changes() <-chan struct{} {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.changeCh
 }
 
-// publishStatus stores what others may know of the group.
+// publishStatus stores the group's current status for other goroutines to read.
 func (r *replica) publishStatus(g *raftGroup) {
 	v := &publishedStatus{leaderID: g.leaderID, leaderBox: g.leaderBox(), isLeader: g.isLeader(), asleep: g.asleep, term: g.term, leaderlessSince: g.leaderlessSince}
 	v.diverged, v.leaderChanged = g.memberStatus == statusDiverged, g.leaderChanged
@@ -216,7 +218,7 @@ func (r *replica) applyEntries(m *pb.Message) {
 		index = e.GetIndex()
 	}
 	if len(changes) > 0 {
-		r.flushNow() // a restart must not lead again with the members of before
+		r.flushNow() // after a restart, the replica must not lead with the old membership
 	}
 	r.loopQueue.put(func() {
 		if g := r.loop.groupOf(r); g != nil {
@@ -229,7 +231,7 @@ func (r *replica) applyEntries(m *pb.Message) {
 	}
 }
 
-// applyEntry applies an entry that raft committed, and tells those who wait for it.
+// applyEntry applies a committed entry and notifies those who wait for it.
 func (r *replica) applyEntry(e *pb.Entry) (*pb.ConfChangeV2, error) {
 	cc, res, err := r.Apply(e)
 	if err == nil && res.Key != "" {
@@ -238,7 +240,7 @@ func (r *replica) applyEntry(e *pb.Entry) (*pb.ConfChangeV2, error) {
 	return cc, err
 }
 
-// scheduleFlush has flushNow done, unless that can wait.
+// scheduleFlush makes the applier flush the state, unless the flush can be deferred.
 func (r *replica) scheduleFlush() {
 	r.applyQueue.put(func() {
 		if !r.canDeferFlush() {
@@ -247,14 +249,15 @@ func (r *replica) scheduleFlush() {
 	})
 }
 
-// canDeferFlush spares the card: a flush writes much the same pages for one entry as for hundreds. What is applied is in
-// the log, so the state is needed only if that rots, and then only where no other house has the entries.
+// canDeferFlush reports whether a flush can be deferred to reduce SD card wear. A flush writes much
+// the same pages for one entry as for hundreds. Applied entries are in the log, so the flushed
+// state is needed only if the log gets corrupted, and then only if no other house has the entries.
 func (r *replica) canDeferFlush() bool {
 	return time.Since(r.lastFlush) < maxFlushDeferral && r.Shard != ident.CircleShard && !r.IsSoleVoter() && !r.isPartitioned() &&
 		r.AppliedIndex() < r.State.DurableIndex()+r.cfg.CompactionThreshold
 }
 
-// flushNow makes what was applied durable, then lets the log be cut.
+// flushNow makes the applied entries durable in the state, and then compacts the log.
 func (r *replica) flushNow() {
 	if r.failure() != nil || r.State.DurableIndex() == r.AppliedIndex() {
 		return
@@ -265,7 +268,7 @@ func (r *replica) flushNow() {
 		return
 	}
 	r.lastFlush = time.Now()
-	if r.flushFailed { // there is room again
+	if r.flushFailed { // there is free space again
 		r.flushFailed = false
 		r.health.setError(r.Shard, nil)
 	}
@@ -275,9 +278,11 @@ func (r *replica) flushNow() {
 	r.compactLog()
 }
 
-// compactLog lets entries go that the durable state has, all but a tail for boxes
-// that lag. Invariant: the log is never cut above the durable applied index, nor
-// above the second copy, nor above a snapshot that is on its way to somebody.
+// compactLog discards the log entries that the durable state includes, except for a tail for
+// lagging boxes.
+//
+// Invariant: the log is never compacted beyond the durable applied index, the index of the backup
+// copy, or a snapshot that is being sent to another box.
 func (r *replica) compactLog() {
 	first, err := r.Log.FirstIndex()
 	durable := r.State.DurableIndex()
@@ -287,7 +292,8 @@ func (r *replica) compactLog() {
 	r.compactLogTo(durable - r.cfg.RetainedLogEntries)
 }
 
-// compactLogTo cuts the log up to a durable index, as far as the invariant of compactLog allows.
+// compactLogTo compacts the log up to a durable index, as far as the invariant of compactLog
+// allows.
 func (r *replica) compactLogTo(to uint64) {
 	first, err := r.Log.FirstIndex()
 	if err != nil || r.currentPhase() != phaseRunning {
@@ -305,8 +311,8 @@ func (r *replica) compactLogTo(to uint64) {
 	}
 }
 
-// enqueueSnapshotInstall puts a received snapshot in place of the state, on the applier's
-// goroutine so that no entry is applied meanwhile; then is called on the loop.
+// enqueueSnapshotInstall replaces the state with a received snapshot. It does so on the applier, so
+// that no entry is applied in the meantime. onDone is called on the Raft loop.
 func (r *replica) enqueueSnapshotInstall(snap *pb.Snapshot, onDone func(error)) {
 	r.applyQueue.put(func() {
 		err := r.installSnapshot(snap)
@@ -328,7 +334,7 @@ func (r *replica) installSnapshot(snap *pb.Snapshot) error {
 	return nil
 }
 
-// receivedSnapshotPath is where the snapshot of an index lies while it arrives.
+// receivedSnapshotPath returns the path to which the snapshot with the given index is downloaded.
 func (r *replica) receivedSnapshotPath(index uint64) string {
 	return fmt.Sprintf("%s%s%d", r.Path, statedir.SuffixReceivedSnapshot, index)
 }

@@ -10,16 +10,17 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// Every state has a second copy beside it (kv.Store.UpdateBackup), which with the log behind it is as good as the state.
+// Every state has a backup copy next to it (see [kv.Store.UpdateBackup]). Together with the log
+// entries that follow it, the backup copy is equivalent to the state.
 
 const (
 	backupCheckInterval = time.Second
-	minBackupInterval   = 30 * time.Second // a space's second copy is written so often at most, unless the log waits for it
-	backupRetryDelay    = 10 * time.Minute // after one could not be written
-	smallBackupBytes    = 1 << 20          // one of so many bytes may take the room that is held back from files
+	minBackupInterval   = 30 * time.Second // minimum time between backups of a space, unless log compaction waits for one
+	backupRetryDelay    = 10 * time.Minute // delay after a backup could not be written
+	smallBackupBytes    = 1 << 20          // a backup up to this size may use the disk space that is withheld from files
 )
 
-// runStateBackups keeps the second copies up to date, one at a time.
+// runStateBackups keeps the backup copies up to date, one at a time.
 func (u *maintenanceRunner) runStateBackups(ctx context.Context) {
 	check := func() (behind bool) {
 		for _, rep := range u.replicas.all() {
@@ -35,14 +36,15 @@ func (u *maintenanceRunner) runStateBackups(ctx context.Context) {
 	u.activity.poll(ctx, backupCheckInterval, check)
 }
 
-// backupAttempt is the last try to write a second copy.
+// backupAttempt is the last attempt to write a backup copy.
 type backupAttempt struct {
 	at     time.Time
 	failed bool
 }
 
-// isBackupDue reports whether it is time. That of the circle's records follows every flush: the log may not
-// say that its last entry is committed, and with friends away nobody else would.
+// isBackupDue reports whether the backup copy should be written now. The circle state is backed up
+// after every flush. Its log may not record that the last entry is committed, and while the other
+// boxes are offline nothing else would say so.
 func (r *replica) isBackupDue() bool {
 	durable, backup, last := r.State.DurableIndex(), r.State.BackupIndex(), r.lastBackup.Load()
 	switch {
@@ -60,7 +62,7 @@ func (r *replica) writeBackup() {
 	err := r.State.UpdateBackup(
 		func(bytes int64) bool { return bytes <= smallBackupBytes || r.cfg.Chunks.SpaceDeficit(bytes) == 0 },
 		func(backup *kv.Store, upTo uint64) error { return r.ReplayIntoBackup(r.replicaCtx, backup, upTo) })
-	if errors.Is(err, kv.ErrClosed) { // the one that is there still needs the log
+	if errors.Is(err, kv.ErrClosed) { // the existing backup copy still needs the log
 		return
 	}
 	if err != nil {
@@ -69,7 +71,8 @@ func (r *replica) writeBackup() {
 	r.lastBackup.Store(&backupAttempt{time.Now(), err != nil})
 }
 
-// backupLogIndex returns the index behind which the second copy needs the log. One that cannot be made needs nothing.
+// backupLogIndex returns the index after which the backup copy needs the log. A backup copy that
+// cannot be written needs no log.
 func (r *replica) backupLogIndex() uint64 {
 	if last := r.lastBackup.Load(); last != nil && last.failed {
 		return math.MaxUint64
@@ -77,7 +80,7 @@ func (r *replica) backupLogIndex() uint64 {
 	return r.State.BackupIndex()
 }
 
-// verifyBackup verifies the second copy, and writes a damaged one anew.
+// verifyBackup verifies the backup copy, and rewrites it if it is corrupt.
 func (r *replica) verifyBackup(ctx context.Context) error {
 	err := r.State.CheckBackup(ctx)
 	if errors.Is(err, kv.ErrDamaged) {

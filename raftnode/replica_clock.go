@@ -7,48 +7,50 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// catalogInfo is what a replica of a space knows of its catalog without reading it: its level,
-// and its time, which goes on here by the time that the box runs, whatever its wall shows.
+// catalogInfo caches what a replica of a space knows about its catalog without reading it: the
+// format level and the catalog's time. That time advances with the box's running time, whatever the
+// wall clock shows.
 type catalogInfo struct {
-	mu          sync.Mutex // guards what follows
+	mu          sync.Mutex // guards the fields below
 	rules       catalog.FormatState
 	lastClock   catalog.Clock
-	baseTime    int64     // the catalog's at that moment:
-	baseAt      time.Time // zero before the first look
-	firstUpdate time.Time // of the first look
-	tidyDue     int64     // of the next Tidy, if one is wanted
+	baseTime    int64     // the catalog's time at the moment baseAt
+	baseAt      time.Time // zero before the first update
+	firstUpdate time.Time // time of the first update
+	tidyDue     int64     // catalog time of the next Tidy, if wantsTidy is set
 	wantsTidy   bool
 }
 
-// update looks at a state that has changed, and reports whether that has ended its switch to level 2.
+// update updates the cache from a state that has changed. It reports whether the change completed
+// the upgrade to format level 2.
 func (k *catalogInfo) update(v catalog.View, wall time.Time) (upgraded bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	before := k.rules
 	k.rules = v.FormatState()
 	k.tidyDue, k.wantsTidy = v.NextCleanupTime()
-	if c := v.Clock(); c != k.lastClock || k.rules.Level < 2 { // at level 1 time may stand still
+	if c := v.Clock(); c != k.lastClock || k.rules.Level < 2 { // at level 1 the catalog's time may stand still
 		k.setClock(c, wall)
 	}
 	return k.rules.IsFullyUpgraded() && !before.IsFullyUpgraded()
 }
 
-// setClock goes on from the time of a write. It is called with k.mu held.
+// setClock continues the catalog's time from the time of a write. The caller must hold k.mu.
 func (k *catalogInfo) setClock(c catalog.Clock, wall time.Time) {
 	var estimated int64
 	if k.lastClock.Time != 0 {
-		elapsed := wall.Sub(k.baseAt).Truncate(time.Millisecond) // what is left counts next time
+		elapsed := wall.Sub(k.baseAt).Truncate(time.Millisecond) // the remainder counts next time
 		estimated, k.baseAt = k.baseTime+elapsed.Milliseconds(), k.baseAt.Add(elapsed)
 	} else {
 		k.baseAt, k.firstUpdate = wall, wall
 	}
 	if wall.Sub(k.firstUpdate) < startupCatchUpPeriod && estimated < c.Time-time.Minute.Milliseconds() {
-		estimated = 0 // the box was off for longer than it believed at its start
+		estimated = 0 // the box was off for longer than it assumed at startup
 	}
 	k.lastClock, k.baseTime = c, c.Now(estimated, wall.UnixMilli())
 }
 
-// catalogClock returns the catalog's time now, and the date here.
+// catalogClock returns the current catalog time and the local wall-clock date.
 func (r *replica) catalogClock() catalog.Clock {
 	k, wall := &r.catalogInfo, r.now()
 	k.mu.Lock()
@@ -60,14 +62,14 @@ func (r *replica) catalogClock() catalog.Clock {
 	return c
 }
 
-// level returns that of the state, or what it was a moment ago.
+// level returns the format level of the state. The value may be a moment out of date.
 func (r *replica) level() uint64 {
 	r.catalogInfo.mu.Lock()
 	defer r.catalogInfo.mu.Unlock()
 	return max(r.catalogInfo.rules.Level, 1)
 }
 
-// needsTidy reports whether the catalog waits for a Tidy.
+// needsTidy reports whether the catalog is waiting for a Tidy operation.
 func (r *replica) needsTidy() bool {
 	k, now := &r.catalogInfo, r.catalogClock().Time
 	k.mu.Lock()

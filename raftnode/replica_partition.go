@@ -6,23 +6,26 @@ import (
 	"redhen/provision/ident"
 )
 
+// isPartitioned reports whether the replica has had no leader for [partitionTimeout], or cannot
+// reach a majority of the voters.
 func (r *replica) isPartitioned() bool {
 	return r.timeWithoutLeader() >= partitionTimeout || !r.Members().IsMajority(r.reachableMembers())
 }
 
-// reachableMembers returns the replicas whose boxes were heard lately, by their beats. One that
-// was not heard yet counts, for as long as it could take.
+// reachableMembers returns the replicas whose boxes have sent a heartbeat recently. Shortly after
+// startup, a box that has not been heard yet also counts, for as long as its first heartbeat could
+// take.
 func (r *replica) reachableMembers() []ident.ReplicaID {
 	return r.Members().FilterReplicasByBox(r.peers.MayBeOnline)
 }
 
-// onlineMembersExcept returns the replicas whose boxes were heard lately since the start,
-// but for that of one box.
+// onlineMembersExcept returns the replicas whose boxes have really sent a heartbeat recently,
+// except for that of the excluded box.
 func (r *replica) onlineMembersExcept(excluded ident.BoxID) []ident.ReplicaID {
 	return r.Members().FilterReplicasByBox(func(box ident.BoxID) bool { return box != excluded && r.peers.IsOnline(box) })
 }
 
-// timeWithoutLeader returns for how long the replica has known no leader.
+// timeWithoutLeader returns how long the replica has known no leader.
 func (r *replica) timeWithoutLeader() time.Duration {
 	v := r.published.Load()
 	if v == nil || v.leaderlessSince.IsZero() {
@@ -31,13 +34,13 @@ func (r *replica) timeWithoutLeader() time.Duration {
 	return r.now().Sub(v.leaderlessSince)
 }
 
-// isLeader reports whether this replica leads its shard, by its own last word.
+// isLeader reports whether this replica leads its shard, according to its last published status.
 func (r *replica) isLeader() bool {
 	v := r.published.Load()
 	return v != nil && v.isLeader
 }
 
-// wakeGroup has the group of a replica tick, so that it finds a leader.
+// wakeGroup wakes the replica's group if it is asleep, so that it finds a leader.
 func (r *replica) wakeGroup() {
 	r.loopQueue.put(func() {
 		if g := r.loop.groupOf(r); g != nil && g.asleep {
@@ -46,13 +49,14 @@ func (r *replica) wakeGroup() {
 	})
 }
 
-// isRemovedFromMembership reports whether the membership in force here counts this replica no more.
+// isRemovedFromMembership reports whether the current local membership no longer includes this
+// replica.
 func (r *replica) isRemovedFromMembership() bool {
 	m := r.Members()
 	return len(m.BoxByReplica) > 0 && !m.HasReplica(r.ID)
 }
 
-// hasDiverged reports whether the state here is about to become a branch.
+// hasDiverged reports whether the local state has diverged and is about to become a branch.
 func (r *replica) hasDiverged() bool {
 	v := r.published.Load()
 	return v != nil && v.diverged

@@ -6,23 +6,25 @@ import (
 	"slices"
 )
 
-// A replica is in one phase. While it has a group, that has one standing and one intake, each with any of the
-// other. Nothing changes them but move, which holds every step against the tables here.
+// A replica is always in exactly one phase. While it has a group, that group has one membership
+// status and one snapshot phase, in any combination. Only the function transition changes these
+// values, and it checks every step against the tables in this file.
 
-// replicaPhase is where a replica is in its life. One that is healed, or gets another number, ends, and is opened anew.
+// replicaPhase is the stage of a replica's lifecycle. A replica that is repaired, or gets a new
+// replica ID, ends and is opened again.
 type replicaPhase string
 
 const (
-	phaseOpened  replicaPhase = ""          // its files are open; nothing drives it
-	phaseNoState replicaPhase = "stateless" // its state is damaged: no group and no applier, until it has another (repair.go)
-	phaseNoLog   replicaPhase = "logless"   // its votes are lost: no group and no applier, until it has a place (repair_log.go)
-	phaseRunning replicaPhase = "running"   // it has a group, which takes part
-	phaseStopped replicaPhase = "stopped"   // it has a group, which takes part in nothing; failure says why
-	phaseEnding  replicaPhase = "ending"    // its group is gone; its applier does the last work
-	phaseEnded   replicaPhase = "ended"     // the Node does not hold it any more
+	phaseOpened  replicaPhase = ""          // the files are open, but nothing runs yet
+	phaseNoState replicaPhase = "stateless" // the state is corrupt; no group or applier until it is replaced (repair.go)
+	phaseNoLog   replicaPhase = "logless"   // the votes are lost; no group or applier until it may resume (repair_log.go)
+	phaseRunning replicaPhase = "running"   // the group takes part in Raft
+	phaseStopped replicaPhase = "stopped"   // the group exists but takes no part in Raft; failure says why
+	phaseEnding  replicaPhase = "ending"    // the group is gone, and the applier does the final work
+	phaseEnded   replicaPhase = "ended"     // the Node no longer holds the replica
 )
 
-// Next lists where one step may lead.
+// Next returns the phases that can directly follow p.
 func (p replicaPhase) Next() []replicaPhase {
 	return map[replicaPhase][]replicaPhase{
 		phaseOpened:  {phaseNoState, phaseNoLog, phaseRunning},
@@ -34,22 +36,22 @@ func (p replicaPhase) Next() []replicaPhase {
 	}[p]
 }
 
-// needsRepair reports whether a replica waits to be healed before raft may run.
+// needsRepair reports whether a replica must be repaired before Raft may run.
 func (p replicaPhase) needsRepair() bool { return p == phaseNoState || p == phaseNoLog }
 
-// membershipStatus is how a group stands with the rest of its shard.
+// membershipStatus is a group's relationship to the rest of its shard.
 type membershipStatus string
 
 const (
-	statusPlaced         membershipStatus = ""         // it belongs there
-	statusProposingEra   membershipStatus = "offering" // most voters left the circle: it asks to begin an era (eras_takeover.go)
-	statusUnplaced       membershipStatus = "unplaced" // the placement does not name it any more (group_placement.go)
-	statusRemoved        membershipStatus = "gone"     // and neither does the membership, as another replica said
-	statusDiverged       membershipStatus = "parted"   // its state is not the leader's: it is silent until it has that one (eras_diverged.go)
-	statusBecomingBranch membershipStatus = "outgoing" // the shard goes on without it: it becomes a branch (eras_branch.go)
+	statusPlaced         membershipStatus = ""         // the replica belongs to the shard
+	statusProposingEra   membershipStatus = "offering" // most voters left the circle, so it proposes a new era (eras_takeover.go)
+	statusUnplaced       membershipStatus = "unplaced" // the placement no longer lists it (group_placement.go)
+	statusRemoved        membershipStatus = "gone"     // another replica reported that the membership does not list it either
+	statusDiverged       membershipStatus = "parted"   // its state differs from the leader's; suspended until it has that one (eras_diverged.go)
+	statusBecomingBranch membershipStatus = "outgoing" // the shard continues without it, and it becomes a branch (eras_branch.go)
 )
 
-// Next lists where one step may lead.
+// Next returns the statuses that can directly follow s.
 func (s membershipStatus) Next() []membershipStatus {
 	return map[membershipStatus][]membershipStatus{
 		statusPlaced:         {statusProposingEra, statusUnplaced, statusDiverged, statusBecomingBranch},
@@ -61,16 +63,16 @@ func (s membershipStatus) Next() []membershipStatus {
 	}[s]
 }
 
-// snapshotPhase is how far a snapshot has come to a group (group_snapshot.go).
+// snapshotPhase says how far a group is in receiving a snapshot (group_snapshot.go).
 type snapshotPhase string
 
 const (
 	snapshotNone       snapshotPhase = ""
-	snapshotFetching   snapshotPhase = "fetching"   // it is on its way
-	snapshotInstalling snapshotPhase = "installing" // it is being put in place; what raft gives to the log waits
+	snapshotFetching   snapshotPhase = "fetching"   // the snapshot is being downloaded
+	snapshotInstalling snapshotPhase = "installing" // the snapshot is being installed, and Raft's log writes wait
 )
 
-// Next lists where one step may lead.
+// Next returns the snapshot phases that can directly follow i.
 func (i snapshotPhase) Next() []snapshotPhase {
 	return map[snapshotPhase][]snapshotPhase{
 		snapshotNone:       {snapshotFetching, snapshotInstalling},
@@ -79,7 +81,8 @@ func (i snapshotPhase) Next() []snapshotPhase {
 	}[i]
 }
 
-// transition takes one step. It panics at one that the table does not have.
+// transition changes *current to the given value. It panics if the table does not allow that
+// transition.
 func transition[S interface {
 	~string
 	Next() []S
@@ -90,14 +93,15 @@ func transition[S interface {
 	*current = to
 }
 
-// currentPhase returns the phase of the replica.
+// currentPhase returns the replica's phase.
 func (r *replica) currentPhase() replicaPhase {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.phase
 }
 
-// setPhase moves the replica to a phase; on the loop, or before the Node holds it.
+// setPhase moves the replica to a phase. It is called on the Raft loop, or before the Node holds
+// the replica.
 func (r *replica) setPhase(p replicaPhase) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -113,5 +117,6 @@ func (r *replica) setPhase(p replicaPhase) {
 	}
 }
 
-// isLogLost reports whether the log is lost. That holds while the replica ends, too, which may take long on a full disk.
+// isLogLost reports whether the replica's log is lost. That stays true while the replica is ending,
+// which can take a long time on a full disk.
 func (r *replica) isLogLost() bool { return errors.Is(r.failure(), ErrLogLost) }

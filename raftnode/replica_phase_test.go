@@ -9,7 +9,9 @@ import (
 	"testing"
 )
 
-// reachableTransitions lists all that can be reached from the zero value, which the pictures call first.
+// reachableTransitions lists all state transitions that are reachable from the zero value, in the
+// notation of the diagrams. The parameter first is the name that the diagrams use for the zero
+// value.
 func reachableTransitions[S interface {
 	~string
 	Next() []S

@@ -12,7 +12,7 @@ import (
 	"redhen/provision/ident"
 )
 
-// statusReporter gathers the Status of this box, and those of the others.
+// statusReporter collects the [Status] of this box and of the other boxes.
 type statusReporter struct {
 	*nodeCore
 	loop        *raftLoop
@@ -22,12 +22,13 @@ type statusReporter struct {
 	peerShards  shardStatusCache
 }
 
-// serviceStatus is the service by which boxes tell each other how their shards are.
+// serviceStatus is the RPC service through which boxes report the status of their shards to each
+// other.
 const serviceStatus = "redhen/status/1"
 
 const statusTimeout = 2 * time.Second
 
-// Status is Node.Status.
+// Status implements [Node.Status].
 func (rp *statusReporter) Status(ctx context.Context) (Status, error) {
 	shards := map[ident.ShardID]ShardStatus{}
 	st, err := callOn(ctx, rp.loopQueue, func() (Status, error) { return rp.loop.status(shards), nil })
@@ -45,7 +46,8 @@ func (rp *statusReporter) Status(ctx context.Context) (Status, error) {
 	return st, nil
 }
 
-// status returns what the loop knows of boxes, and fills in what it knows of shards.
+// status returns what the Raft loop knows about the boxes, and adds to shards what it knows about
+// the shards.
 func (l *raftLoop) status(shards map[ident.ShardID]ShardStatus) Status {
 	st := Status{Box: l.cfg.Box, Time: l.now().UnixMilli()}
 	for _, box := range l.peers.OtherMembers() {
@@ -93,11 +95,11 @@ func (g *raftGroup) status() ShardStatus {
 	return st
 }
 
-// addSpaceStatus adds what the loop does not know, and must not wait for: a Space may be
-// locked while its journal is opened.
+// addSpaceStatus adds the information that the Raft loop does not have and must not wait for. A
+// [Space] may be locked while its journal is being opened.
 func (rp *statusReporter) addSpaceStatus(shards map[ident.ShardID]ShardStatus) {
 	for shard, rep := range rp.replicas.all() {
-		if _, ok := shards[shard]; !ok { // being healed
+		if _, ok := shards[shard]; !ok { // the replica is being repaired
 			shards[shard] = ShardStatus{Shard: shard, Replica: rep.ID, MissingChunks: true, FailureReason: fmt.Sprint(rep.failure())}
 		}
 	}
@@ -127,6 +129,8 @@ func (rp *statusReporter) addSpaceStatus(shards map[ident.ShardID]ShardStatus) {
 	}
 }
 
+// addRollbackStatus adds the effects of disks that lost acknowledged writes. It does nothing below
+// format level 2.
 func (rp *statusReporter) addRollbackStatus(shards map[ident.ShardID]ShardStatus) {
 	if !rp.watermarks.IsEnabled() {
 		return
@@ -140,7 +144,7 @@ func (rp *statusReporter) addRollbackStatus(shards map[ident.ShardID]ShardStatus
 		f, rolledBack := rp.watermarks.RollbackOf(shard, rep.ID)
 		diverged := repairs[shard].divergences > 0
 		hasBranch := slices.ContainsFunc(rp.branches.all(), func(b *branch) bool { return b.shard == shard })
-		logRepaired := repairs[shard].logs > 0 // a log that was lost is told as such
+		logRepaired := repairs[shard].logs > 0 // a lost log is reported separately
 		sh.Rollback = RollbackStatus{Diverged: diverged || rep.hasDiverged(), HasUnmergedBranch: diverged && hasBranch || rep.hasDiverged()}
 		if rolledBack && !logRepaired && rep.failure() == nil {
 			sh.Rollback.RolledBack, sh.Rollback.StillBehind, sh.Rollback.Unrecoverable = true, rep.isBehindWatermark(), f.LostEverywhere
@@ -149,7 +153,7 @@ func (rp *statusReporter) addRollbackStatus(shards map[ident.ShardID]ShardStatus
 	}
 }
 
-// CircleStatus is Node.CircleStatus.
+// CircleStatus implements [Node.CircleStatus].
 func (rp *statusReporter) CircleStatus(ctx context.Context) ([]Status, error) {
 	own, err := rp.Status(ctx)
 	if err != nil {

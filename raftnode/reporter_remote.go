@@ -10,20 +10,21 @@ import (
 	"redhen/provision/wire"
 )
 
-// Most of a Status is its shards, a few hundred bytes each, and in a circle at rest they stay as they are: they are not told twice.
+// Most of a Status consists of its shards, at a few hundred bytes each. They do not change in an
+// idle circle, so unchanged shards are not sent again.
 
-// statusRequest asks for a Status.
+// statusRequest requests a [Status].
 type statusRequest struct {
-	ShardsHash uint64 `cbor:"1,keyasint,omitempty"` // the sum of the shards that the box told last; only to one that sends signs
+	ShardsHash uint64 `cbor:"1,keyasint,omitempty"` // hash of the shards that the box reported last; sent only to boxes that send keepalives
 }
 
-// statusReply answers it.
+// statusReply answers a [statusRequest].
 type statusReply struct {
 	Status
-	ShardsUnchanged bool `cbor:"20,keyasint,omitempty"` // the shards are those of Have, and left out
+	ShardsUnchanged bool `cbor:"20,keyasint,omitempty"` // the shards match ShardsHash and are omitted
 }
 
-// shardStatusCache is what each box told last of its shards.
+// shardStatusCache holds the shard statuses that each box reported last.
 type shardStatusCache struct {
 	mu    sync.Mutex
 	byBox map[ident.BoxID][]ShardStatus
@@ -52,7 +53,7 @@ func hashShardStatuses(shards []ShardStatus) uint64 {
 	return h.Sum64()
 }
 
-// fetchStatus asks another box, for as long as it is not overdue.
+// fetchStatus asks another box for its status. It gives up when that box becomes overdue.
 func (rp *statusReporter) fetchStatus(ctx context.Context, box ident.BoxID) (Status, error) {
 	ctx, cancel := rp.peers.WithCancelOnOverdue(ctx, box)
 	defer cancel()

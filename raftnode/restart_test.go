@@ -27,9 +27,9 @@ import (
 func TestSnapshot_IgnoresOlderConfChange(t *testing.T) {
 	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
 		g := n.createLeaderShard(7)
-		n.runOnLoopAndWait(func() { // raft has taken a snapshot's membership; an older change comes from the applier
+		n.runOnLoopAndWait(func() { // Raft has a snapshot's membership when the applier reports an older change
 			transition(&g.snapshotPhase, snapshotInstalling)
-			g.onApplied([]*pb.ConfChangeV2{{}}, 2, nil) // leaves a joint membership, which there is none
+			g.onApplied([]*pb.ConfChangeV2{{}}, 2, nil) // would leave a joint configuration that does not exist
 			transition(&g.snapshotPhase, snapshotNone)
 		})
 	})
@@ -42,7 +42,8 @@ func TestRestart_RejectsEmptyStateWithCompactedLog(t *testing.T) {
 		if err := n.stopNode(); err != nil {
 			t.Fatal(err)
 		}
-		// What a power cut leaves after a damaged state was set aside and before another came.
+		// Simulate a power cut after a corrupt state was quarantined and before its replacement
+		// arrived.
 		if err := n.replicaDir.Replica(7, 1).RemoveFiles(); err != nil {
 			t.Fatal(err)
 		}
@@ -91,7 +92,7 @@ func TestRestart_ReplicaWithoutLogAndStateNeverVotes(t *testing.T) {
 				}
 				for range 2 {
 					n.startNode()
-					n.runOnLoopAndWait(func() { // what the placement asks for at every start
+					n.runOnLoopAndWait(func() { // the placement requests this at every start
 						if n.replicas.get(7) == nil {
 							if err := n.lifecycle.create(7, 1, confstate.InitialMembership(nil, 1)); err != nil {
 								t.Error(err)
@@ -146,8 +147,8 @@ func TestRestart_FinishesSnapshotResetOfLongerLog(t *testing.T) {
 		if err := n.stopNode(); err != nil {
 			t.Fatal(err)
 		}
-		// The state of a snapshot is in place, the log still has entries of an
-		// earlier term that nobody committed.
+		// The snapshot's state is installed, but the log still has uncommitted entries of an
+		// earlier term.
 		s, err := kv.Open(rep.Path)
 		if err != nil {
 			t.Fatal(err)
@@ -188,7 +189,7 @@ func TestConfChange_IsDurableBeforeTakingEffect(t *testing.T) {
 			before = g.rep.AppliedIndex()
 			g.proposeConfChange(nil, newConfChange(pb.ConfChangeRemoveNode, 2))
 		})
-		late := time.After(2 * time.Second) // sooner than a flush that comes anyway
+		late := time.After(2 * time.Second) // shorter than the interval of periodic flushes
 		for {
 			done, change := false, g.rep.changes()
 			n.runOnLoopAndWait(func() {
@@ -214,7 +215,7 @@ func TestReopen_WaitsForPendingLogWrites(t *testing.T) {
 		n.createLearnerShard(7, other)
 		time.Sleep(time.Second)
 		slow := make(chan struct{})
-		n.testRaftLog.Submit(raftlog.Write{Shard: 99, Done: func(error) { <-slow }}) // a slow disk
+		n.testRaftLog.Submit(raftlog.Write{Shard: 99, Done: func(error) { <-slow }}) // simulates a slow disk
 		n.runOnLoopAndWait(func() {
 			rep := n.replicas.get(7)
 			n.testRaftLog.Submit(raftlog.Write{Shard: 7, HardState: &pb.HardState{Term: proto.Uint64(9), Vote: proto.Uint64(2), Commit: proto.Uint64(1)}})
@@ -248,7 +249,7 @@ func TestWrite_BeforeRunIsAccepted(t *testing.T) {
 			t.Fatal(err)
 		}
 		answered := make(chan int, 1)
-		go func() { // a door that opens first
+		go func() { // a frontend that starts before the node runs
 			_, copies, err := n.spaces.Space(7).Write(t.Context(), "", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: "early"}, 0)
 			if err != nil {
 				t.Error(err)

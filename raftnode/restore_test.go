@@ -15,14 +15,16 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// corruptStateAndBackup changes so many bytes of a text in the space's state and in its second copy.
+// corruptStateAndBackup overwrites the first n bytes of every occurrence of text, both in the
+// space's state file and in its backup copy.
 func (r *corruptionFixture) corruptStateAndBackup(text []byte, n int) {
 	r.Helper()
 	r.corruptText(r.statePath(r.space), text, n)
 	r.corruptText(r.statePath(r.space)+statedir.SuffixStateBackup, text, n)
 }
 
-// blockFileCreation keeps a file from being made, as a full disk does.
+// blockFileCreation prevents the file at path from being created, as a full disk would, until the
+// returned function is called.
 func (r *corruptionFixture) blockFileCreation(path string) (unblock func()) {
 	r.must(os.MkdirAll(filepath.Join(path+statedir.SuffixNew, "in the way"), 0o700))
 	return func() { r.must(os.RemoveAll(path + statedir.SuffixNew)) }
@@ -41,7 +43,8 @@ func TestRestore_DirectoryNameWithGlobCharacters(t *testing.T) {
 	})
 }
 
-// The power goes when the state is set aside. Only that file knows how much the log has forgotten.
+// TestRestore_ResumesFromQuarantinedState simulates a power cut just after a corrupt state was
+// quarantined. Only the quarantined file shows how many entries the log is missing.
 func TestRestore_ResumesFromQuarantinedState(t *testing.T) {
 	withCorruptionFixture(t, shortLogConfig, 1, func(r *corruptionFixture) {
 		r.box.Stop()
@@ -78,7 +81,7 @@ func TestRestore_DoesNotBlockOtherShards(t *testing.T) {
 	cfg := shortLogConfig
 	cfg.Logger = slog.New(slog.NewTextHandler(io.Discard, &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
 		if a.Value.String() == "state file damaged" {
-			time.Sleep(time.Minute) // a large state on a slow card
+			time.Sleep(time.Minute) // simulates a large state on a slow SD card
 		}
 		return a
 	}}))

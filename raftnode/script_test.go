@@ -11,8 +11,8 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// TestScripts runs testdata/*.txt. REDHEN_REWRITE=1 writes what they print into
-// them, to be read before it is committed.
+// TestScripts runs the scripts in testdata/*.txt. With REDHEN_REWRITE=1 it writes their output back
+// into the files. Review that output before committing it.
 func TestScripts(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {

@@ -8,7 +8,8 @@ import (
 	"redhen/raftnode/raftnodetest/seeded"
 )
 
-// A new source of randomness, such as a map whose keys are pointers, would make replays useless.
+// TestSeed_DeterminesTheRun checks that the same seed produces the same network trace. A new source
+// of randomness, such as a map whose keys are pointers, would make replays useless.
 func TestSeed_DeterminesTheRun(t *testing.T) {
 	trace := func(seed uint64) (trace uint64) {
 		seeded.Run(t, seed, func(t *testing.T) { trace = runTwoHousesScenario(t, seed).c.Mesh.Trace() })

@@ -16,11 +16,11 @@ var (
 	lyingDisksFlag = flag.Bool("lies", false, "let disks lose flushed writes in the random stories")
 )
 
-// defaultSeedCount is how many seeds of each story a plain "go test" runs.
+// defaultSeedCount is the number of seeds of each scenario that a plain "go test" runs.
 const defaultSeedCount = 2
 
-// forEachSeed runs a random story as one subtest per seed. Unless flags say otherwise, "make seeds"
-// runs the given number of seeds, and "go test" runs [defaultSeedCount].
+// forEachSeed runs a random scenario as one subtest per seed. Unless flags override it, "make
+// seeds" runs count seeds and "go test" runs [defaultSeedCount].
 func forEachSeed(t *testing.T, count uint64, scenario func(*testing.T, uint64)) {
 	switch {
 	case *seedsFlag > 0:
@@ -43,7 +43,7 @@ func forEachSeed(t *testing.T, count uint64, scenario func(*testing.T, uint64)) 
 	}
 }
 
-// repeatCommand says how to get a failed run again.
+// repeatCommand returns a message with the command that reproduces a failed run.
 func repeatCommand(test string, seed uint64) string {
 	scenario, _, _ := strings.Cut(test, "/")
 	var variable, option string

@@ -23,15 +23,16 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// singleNodeFixture is one Node on a network with boxes that say only what a test says for them.
+// singleNodeFixture runs one [Node] on a simulated network. Its peers send only the messages that
+// the test sends on their behalf.
 type singleNodeFixture struct {
 	*Node
 	t           *testing.T
 	dir         string
 	mesh        *transport.MemNetwork
 	testRaftLog *raftlog.Log
-	chunkFS     vfs.FS       // where the chunks are; nil: the operating system's
-	stopNode    func() error // what Run returned
+	chunkFS     vfs.FS       // holds the chunks; nil means the OS file system
+	stopNode    func() error // stops the node and returns the error of Run
 }
 
 func keyFromName(t *testing.T, name string) ident.Key {
@@ -43,7 +44,7 @@ func keyFromName(t *testing.T, name string) ident.Key {
 	return k
 }
 
-// withSingleNode runs a test with a Node in simulated time.
+// withSingleNode runs fn with a started node in simulated time.
 func withSingleNode(t *testing.T, fn func(t *testing.T, n *singleNodeFixture)) {
 	synctest.Test(t, func(t *testing.T) {
 		n := &singleNodeFixture{t: t, dir: t.TempDir(), mesh: transport.NewMemNetwork(1)}
@@ -93,7 +94,7 @@ func (n *singleNodeFixture) startNode() {
 	}
 }
 
-// runOnLoopAndWait runs fn on the loop, and waits for it.
+// runOnLoopAndWait runs fn on the node's Raft loop and waits for it to return.
 func (n *singleNodeFixture) runOnLoopAndWait(fn func()) {
 	n.t.Helper()
 	done := make(chan struct{})
@@ -108,7 +109,8 @@ func (n *singleNodeFixture) runOnLoopAndWait(fn func()) {
 	}
 }
 
-// createLeaderShard begins a shard with replica 1 here as its voter, and others as learners 2, 3, ….
+// createLeaderShard creates a shard whose only voter is the local replica 1. The other boxes become
+// learners with the replica IDs 2, 3 and so on.
 func (n *singleNodeFixture) createLeaderShard(id ident.ShardID, others ...ident.BoxID) *raftGroup {
 	n.t.Helper()
 	m := confstate.Membership{RaftConf: &pb.ConfState{Voters: []uint64{1}}, BoxByReplica: map[ident.ReplicaID]ident.BoxID{1: n.cfg.Box}}
@@ -119,20 +121,21 @@ func (n *singleNodeFixture) createLeaderShard(id ident.ShardID, others ...ident.
 	if err := n.lifecycle.createAndWait(n.t.Context(), id, 1, &m); err != nil {
 		n.t.Fatal(err)
 	}
-	time.Sleep(time.Second) // simulated
+	time.Sleep(time.Second) // simulated time
 	var g *raftGroup
 	n.runOnLoopAndWait(func() { g = n.loop.groups[id] })
 	return g
 }
 
-// waitForLogSync waits for everything that was given to the raft log.
+// waitForLogSync waits until all writes submitted to the Raft log have completed.
 func (n *singleNodeFixture) waitForLogSync() {
 	done := make(chan error, 1)
 	n.testRaftLog.Submit(raftlog.Write{Shard: 99, Done: func(err error) { done <- err }})
 	<-done
 }
 
-// createCompactedShard begins a shard here, has entries applied, and makes the log forget the first of them.
+// createCompactedShard creates a shard, applies some entries and compacts the first of them out of
+// the log.
 func (n *singleNodeFixture) createCompactedShard(id ident.ShardID) {
 	n.t.Helper()
 	g := n.createLeaderShard(id)
@@ -150,7 +153,8 @@ func (n *singleNodeFixture) createCompactedShard(id ident.ShardID) {
 	}
 }
 
-// createLearnerShard begins a shard here as a learner, of which another box has the vote.
+// createLearnerShard creates a shard in which the local replica is a learner and the given box is
+// the only voter.
 func (n *singleNodeFixture) createLearnerShard(id ident.ShardID, voter ident.BoxID) {
 	n.t.Helper()
 	m := confstate.Membership{
@@ -162,7 +166,7 @@ func (n *singleNodeFixture) createLearnerShard(id ident.ShardID, voter ident.Box
 	}
 }
 
-// putOpWithMissingChunk is an operation that puts a file whose one chunk is nowhere.
+// putOpWithMissingChunk returns an operation that writes a file whose only chunk is stored nowhere.
 func putOpWithMissingChunk(name string) catalog.Op {
 	return catalog.Op{
 		Kind: catalog.Put, Dir: catalog.Root, Name: name,

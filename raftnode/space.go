@@ -15,11 +15,11 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// ErrSpaceNotFound says that the circle has no such space.
+// ErrSpaceNotFound is returned if the circle has no such space.
 var ErrSpaceNotFound = errors.New("no such space")
 
-// Space is one space as this box gives it to people: reads from the nearest
-// replica, and one path for every write. Its methods are safe for concurrent use.
+// Space gives users access to one space through this box. It reads from the nearest replica and
+// sends every write along the same path. Its methods are safe for concurrent use.
 type Space struct {
 	*nodeCore
 	loop      *raftLoop
@@ -36,15 +36,15 @@ type Space struct {
 	dirSizes    dirSizeCache
 	tokens      readTokenTracker
 	lastBarrier barrierRecord
-	finalRules  atomic.Pointer[catalog.FormatState] // once they change no more
+	finalRules  atomic.Pointer[catalog.FormatState] // cached once they are final
 
-	mu           sync.Mutex // guards what follows
+	mu           sync.Mutex // guards the fields below
 	changeCh     chan struct{}
-	seenIndex    uint64          // index up to which readers here were answered without a replica here
-	recentWrites []catalog.Write // the last ones settled while no replica was here
+	seenIndex    uint64          // index that local readers have seen while there was no local replica
+	recentWrites []catalog.Write // the last writes resolved while there was no local replica
 }
 
-// Changed returns a channel that is closed at the next change that this box sees.
+// Changed returns a channel that is closed at the next change of the space that this box sees.
 func (s *Space) Changed() <-chan struct{} {
 	if rep := s.replicas.get(s.id); rep != nil {
 		return rep.changes()
@@ -64,9 +64,9 @@ func (s *Space) notifyChanged() {
 	s.changeCh = make(chan struct{})
 }
 
-// localReplica returns the replica of this box that can answer, nil when there is none:
-// none held, stopped, still without its first state, or behind what readers here
-// have seen already.
+// localReplica returns the local replica if it can answer reads. It returns nil if there is none,
+// or if the replica has stopped, has no state yet, or is behind what local readers have already
+// seen.
 func (s *Space) localReplica() *replica {
 	rep := s.replicas.get(s.id)
 	if rep == nil || rep.failure() != nil {
@@ -81,18 +81,18 @@ func (s *Space) localReplica() *replica {
 	return rep
 }
 
-// Open reads a content: from the chunks here, each missing or damaged one from
-// another house, which also mends it here.
+// Open returns a reader for a content. It reads the local chunks. A missing or corrupt chunk is
+// read from another house, which also repairs the local copy.
 func (s *Space) Open(ctx context.Context, c manifest.Content) *manifest.Reader {
 	return manifest.OpenWithRelease(ctx, c, s.getChunk, s.cfg.Chunks.RecycleBuffer)
 }
 
-// StartsLocally reports whether the first bytes of a content are at this box.
+// StartsLocally reports whether the first bytes of a content are stored on this box.
 func (s *Space) StartsLocally(c manifest.Content) bool {
 	return len(c.Chunks) == 0 || s.cfg.Chunks.Has(c.Chunks[0])
 }
 
-// getChunk returns bytes that nobody else holds.
+// getChunk returns a chunk, from another box if necessary. The caller owns the returned bytes.
 func (s *Space) getChunk(ctx context.Context, h chunk.Hash) ([]byte, error) {
 	b, err := s.cfg.Chunks.Get(h)
 	if err == nil {
@@ -120,15 +120,15 @@ func (s *Space) getChunk(ctx context.Context, h chunk.Hash) ([]byte, error) {
 	return b, nil
 }
 
-// close has the space accept no more.
+// close makes the space reject further writes.
 func (s *Space) close() {
 	if err := s.outbox.Close(); err != nil {
 		s.log.Warn("journal at the end", "shard", s.id, "err", err)
 	}
 }
 
-// isReplicaPartitioned reports whether no majority of the space's houses has been in reach for
-// partitionTimeout, as far as this box can know.
+// isReplicaPartitioned reports whether, as far as this box can know, no majority of the space's
+// houses has been reachable for [partitionTimeout].
 func (s *Space) isReplicaPartitioned() bool {
 	rep := s.replicas.get(s.id)
 	return rep != nil && (rep.isPartitioned() || s.fallbackIfIsolated() != nil)

@@ -12,8 +12,8 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// readLocal answers from a replica of this box. While that is of level 1, the digests of directories
-// follow from where it is; the term tells two branches of one era apart.
+// readLocal answers a read from a local replica. While that replica is at format level 1, directory
+// digests are derived from its position. The term distinguishes two branches of one era.
 func (s *Space) readLocal(rep *replica, q readRequest) (r readReply, err error) {
 	isLevel1, now := rep.level() < 2, rep.catalogClock()
 	var position []byte
@@ -34,7 +34,7 @@ func (s *Space) readLocal(rep *replica, q readRequest) (r readReply, err error) 
 	return r, err
 }
 
-// clampLimit returns how many rows one answer has at most.
+// clampLimit returns the maximum number of rows in one reply, given the requested limit.
 func clampLimit(limit int) int {
 	if limit <= 0 || limit > maxListRows {
 		return maxListRows
@@ -42,7 +42,7 @@ func clampLimit(limit int) int {
 	return limit
 }
 
-// queryCatalog reads one answer from a view, but for a search.
+// queryCatalog answers any read request except a search from a catalog view.
 func queryCatalog(v catalog.View, q readRequest, now catalog.Clock) (r readReply, err error) {
 	switch q.Kind {
 	case readStat:
@@ -75,7 +75,7 @@ func queryCatalog(v catalog.View, q readRequest, now catalog.Clock) (r readReply
 	return r, err
 }
 
-// queryDirectory answers a question about what is in a directory.
+// queryDirectory answers a request about the contents of a directory.
 func queryDirectory(v catalog.View, q readRequest) (r readReply, err error) {
 	dir, err := v.Stat(q.Path)
 	switch {
@@ -96,12 +96,12 @@ func queryDirectory(v catalog.View, q readRequest) (r readReply, err error) {
 	return r, err
 }
 
-// serveRead answers another box from the replica here.
+// serveRead answers another box's read from the local replica.
 func (ss *spaceRegistry) serveRead(ctx context.Context, from ident.BoxID, q readRequest) (readReply, error) {
 	if q.Kind == readOutboxQuery {
 		return ss.serveOutboxQuery(q), nil
 	}
-	if ss.replicas.get(q.Shard) == nil || q.Shard == ident.CircleShard { // nor is a Space made for any number
+	if ss.replicas.get(q.Shard) == nil || q.Shard == ident.CircleShard { // checked first, so that no Space is created for an arbitrary ID
 		return readReply{Code: codeNoReplica}, nil
 	}
 	s := ss.Space(q.Shard)
@@ -118,23 +118,23 @@ func (ss *spaceRegistry) serveRead(ctx context.Context, from ident.BoxID, q read
 	default:
 		r, err = s.readForPeer(rep, from, q)
 	}
-	if err != nil { // that a name is missing was shown, too
+	if err != nil { // the absence of a name also counts as shown
 		r = readReply{Code: replyCodeOf(err), ShownScope: r.ShownScope, CoversShown: r.CoversShown}
 	}
 	r.Applied, r.Partitioned = applied, q.ShownScope != nil && rep.isPartitioned()
 	return r.truncateToFrame(), nil
 }
 
-// waitForRequestedIndex waits until the state here has what readers at the asking box have
-// seen, and returns up to where it then is. A box that has just begun does not know
-// what they saw: for it the newest must be here, or as much as can be had.
+// waitForRequestedIndex waits until the local state has what readers on the asking box have seen,
+// and returns the index that is then guaranteed. A box that has just started does not know what its
+// readers saw. For such a box the state must be fully up to date, or as up to date as is possible.
 func (s *Space) waitForRequestedIndex(ctx context.Context, rep *replica, q readRequest) (applied uint64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, readRetryTimeout/2)
 	defer cancel()
 	switch {
 	case q.AllowStale:
 		return 0, nil
-	case q.MinIndex > rep.LastLogPosition().Index && s.loop.barrier(ctx, s.id) == nil: // nothing newer was decided, but on a branch
+	case q.MinIndex > rep.LastLogPosition().Index && s.loop.barrier(ctx, s.id) == nil: // nothing newer was committed, except on a branch
 		return rep.AppliedIndex(), nil
 	case q.MinIndex > 0 && rep.waitForIndex(ctx, q.MinIndex) != nil:
 		return 0, errReplicaBehind
@@ -147,7 +147,8 @@ func (s *Space) waitForRequestedIndex(ctx context.Context, rep *replica, q readR
 	return rep.AppliedIndex(), nil
 }
 
-// readForPeer answers another box as its own replica would, with what it accepted on top.
+// readForPeer answers another box as a replica of its own would, with the writes that it has
+// accepted applied on top.
 func (s *Space) readForPeer(rep *replica, from ident.BoxID, q readRequest) (r readReply, err error) {
 	if q.Kind == readSearch {
 		q.Limit = min(q.Limit, maxSearchResults)
@@ -163,7 +164,7 @@ func (s *Space) readForPeer(rep *replica, from ident.BoxID, q readRequest) (r re
 	return r, err
 }
 
-// withPeerReadView is sight for another box.
+// withPeerReadView is like withReadView for a read from another box.
 func (s *Space) withPeerReadView(rep *replica, from ident.BoxID, q readRequest, fn func(readView) error) error {
 	pending := s.pendingLayersOf(rep)
 	for _, b := range q.OwnWrites {

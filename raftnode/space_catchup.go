@@ -10,18 +10,18 @@ import (
 const (
 	// catchUpTimeout is longer than it takes to elect a leader, or to find that there is none.
 	catchUpTimeout = 6 * time.Second
-	// catchUpBackoff is how long CatchUp fails at once after it has timed out.
+	// catchUpBackoff is how long CatchUp fails immediately after it has timed out.
 	catchUpBackoff = 10 * time.Second
 )
 
-// interruptionCounter counts the events after which this box may lack committed writes: it was frozen,
-// or another box fell silent or came back.
+// interruptionCounter counts the events after which this box may lack committed writes: the box was
+// frozen, or another box went offline or came back.
 type interruptionCounter struct {
 	count    atomic.Uint64
 	lastTick atomic.Pointer[time.Time]
 }
 
-// tick is called by the loop, which notices only afterwards that it was frozen.
+// tick is called by the Raft loop, which notices only afterwards that it was frozen.
 func (i *interruptionCounter) tick() {
 	if i.isFrozen() {
 		i.count.Add(1)
@@ -36,25 +36,25 @@ func (i *interruptionCounter) isFrozen() bool {
 
 // barrierRecord remembers the last barrier of a space.
 type barrierRecord struct {
-	mu                sync.Mutex // guards what follows
+	mu                sync.Mutex // guards the fields below
 	succeeded         bool
-	rep               *replica // nil where other boxes answered
-	interruptionCount uint64   // of interruptions, when it began
+	rep               *replica // nil if other boxes answered
+	interruptionCount uint64   // number of interruptions when the barrier began
 	failedAt          time.Time
 }
 
-// CatchUp waits until reads here show what the other houses have acknowledged. It returns ErrPartitioned
-// if that cannot be known within a few seconds; reads then work all the same.
+// CatchUp waits until local reads show what the other houses have acknowledged. It returns
+// [ErrPartitioned] if that cannot be known within a few seconds. Reads still work in that case.
 //
-// Unlike Barrier it asks no other box while nothing is in doubt, which is why it is not
-// linearizable: a write that is still on its way here can be missed. It does ask after a start, a
-// freeze, and a change in who is online. With forRead it also asks while the log here has entries
-// that are not known to be committed.
+// Unlike [Space.Barrier], it asks no other box while nothing is in doubt. It is therefore not
+// linearizable: a write that is still on its way to this box can be missed. It does ask after a
+// startup, a freeze, and a change in which boxes are online. With forRead, it also asks while the
+// local log has entries that are not known to be committed.
 func (s *Space) CatchUp(ctx context.Context, forRead bool) error {
 	if s.Partitioned() {
 		return ErrPartitioned
 	}
-	frozen := s.interruptions.isFrozen() // first: the loop counts a freeze before it notes the tick
+	frozen := s.interruptions.isFrozen() // read first: the loop counts a freeze before it records the tick
 	rep, count := s.localReplica(), s.interruptions.count.Load()
 	c := &s.lastBarrier
 	c.mu.Lock()
@@ -91,7 +91,8 @@ func (s *Space) hasUnappliedEntries(ctx context.Context, rep *replica) bool {
 	return trails || err != nil
 }
 
-// barrierUnlessPartitioned is Barrier that gives up as soon as the space is known to be partitioned.
+// barrierUnlessPartitioned is like [Space.Barrier], but gives up as soon as the space is known to
+// be partitioned.
 func (s *Space) barrierUnlessPartitioned(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()

@@ -13,27 +13,29 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// A write that was answered before it was decided is promised (package outbox). Here the promise is kept, and its author
-// is told where it did not come true as it was meant.
+// A write may be acknowledged before it is committed (see package outbox). The code in this file
+// honours such an acknowledgement, and notifies the author if the write did not take effect as
+// intended.
 
-// acceptOutcome reports whether an outcome is the last word on a write.
+// acceptOutcome reports whether an outcome is the final result of a write.
 func (s *Space) acceptOutcome(p *outbox.PendingWrite, out catalog.Outcome) bool {
-	if out.Status.IsRejected() && s.level() < 2 && isBindingAck(p) { // the circle may have risen while this box was away
+	if out.Status.IsRejected() && s.level() < 2 && isBindingAck(p) { // the circle's level may have risen while this box was offline
 		ctx, cancel := context.WithTimeout(s.lifetime, attemptTimeout)
 		defer cancel()
-		_ = s.loop.barrier(ctx, ident.CircleShard) // without an answer, see restoreIfRejected
+		_ = s.loop.barrier(ctx, ident.CircleShard) // if this fails, see restoreIfRejected
 	}
 	return p.AcceptOutcome(out.Status)
 }
 
-// restoreIfRejected keeps a promise by the means of level 1, which refuses a Put all the same: it restores the bytes, and
-// puts that result in the place of the refusal. It is false while that is not decided.
+// restoreIfRejected honours an early acknowledgement at format level 1, which rejects a Put even if
+// it was acknowledged. It restores the content, and replaces the rejection in res with the result
+// of the restore. It returns false while the restore has no outcome yet.
 func (s *Space) restoreIfRejected(ctx context.Context, p *outbox.PendingWrite, res *entry.Result) bool {
 	// mutant: no promises at level 1
 	if !res.Write.Status.IsRejected() || res.Write.Node == catalog.Root || !isBindingAck(p) {
 		return true
 	}
-	w := catalog.Write{ // under an ID that follows from the write's: once, however often that comes back
+	w := catalog.Write{ // the ID is derived from the write's, so that retries take effect only once
 		ID: p.ID.RestoreID(), Author: p.Author, Time: p.Time, HouseName: p.HouseName,
 		Op: catalog.Op{Kind: catalog.Restore, Node: res.Write.Node},
 	}
@@ -45,7 +47,8 @@ func (s *Space) restoreIfRejected(ctx context.Context, p *outbox.PendingWrite, r
 	return true
 }
 
-// reportUnexpectedOutcome has the diary tell the author when a yes did not come true as it was meant.
+// reportUnexpectedOutcome tells the author through the event log if an acknowledged write did not
+// take effect as intended.
 func (s *Space) reportUnexpectedOutcome(p *outbox.PendingWrite, out catalog.Outcome) {
 	w := p.ForProposal(catalog.Level, false)
 	switch op := w.Op; {
@@ -57,11 +60,11 @@ func (s *Space) reportUnexpectedOutcome(p *outbox.PendingWrite, out catalog.Outc
 	}
 }
 
-// pathOf returns a name with its folders, as far as they are known here.
+// pathOf returns the path of a name in a directory, as far as its parent folders are known locally.
 func (s *Space) pathOf(dir catalog.NodeID, name string) string {
 	var folders string
 	if rep := s.localReplica(); rep != nil {
-		_ = viewWithWrites(rep, nil, func(v catalog.View) error { // the name alone will do
+		_ = viewWithWrites(rep, nil, func(v catalog.View) error { // the name alone is enough
 			folders, _ = v.Path(dir)
 			return nil
 		})
@@ -69,10 +72,10 @@ func (s *Space) pathOf(dir catalog.NodeID, name string) string {
 	return strings.TrimLeft(folders+"/"+name, "/")
 }
 
-// seenArrivals returns catalog.Op.SeenArrivals by what readers see here.
+// seenArrivals returns the value for [catalog.Op.SeenArrivals], based on what local readers see.
 func (s *Space) seenArrivals(rep *replica, op catalog.Op) (seen uint64) {
 	if op.Kind == catalog.Remove || op.Overwrite {
-		_ = s.withView(rep, func(v catalog.View) error { // what cannot be read holds nothing up
+		_ = s.withView(rep, func(v catalog.View) error { // an unreadable state must not block the write
 			seen = v.SeenArrivals(op, s.cfg.Box)
 			return nil
 		})
@@ -80,13 +83,14 @@ func (s *Space) seenArrivals(rep *replica, op catalog.Op) (seen uint64) {
 	return seen
 }
 
-// isBindingAck reports whether a write was promised, and makes something.
+// isBindingAck reports whether a write was acknowledged before its commit and creates something.
 func isBindingAck(p *outbox.PendingWrite) bool {
 	w := p.ForProposal(catalog.Level, false)
 	return w.MustSucceed()
 }
 
-// predictStatuses tells of each write what the state that readers see here would make of it; zero where that cannot be read.
+// predictStatuses predicts the status of each write if it were applied to the state that local
+// readers see. The status is zero if that state cannot be read.
 func (s *Space) predictStatuses(ws []catalog.Write) []catalog.Status {
 	predicted := make([]catalog.Status, len(ws))
 	if rep := s.servingReplica(); rep != nil {

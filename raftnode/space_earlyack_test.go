@@ -10,7 +10,9 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// So it is beside an old box, and at one that cannot learn of the switch.
+// TestEarlyAck_HoldsAtLevel1 checks that a write acknowledged before commit stays visible at format
+// level 1. That level applies in a circle with an old box, and at a box that cannot learn of the
+// upgrade.
 func TestEarlyAck_HoldsAtLevel1(t *testing.T) {
 	withSpaceFixture(t, "a b c", 3, func(f spaceFixture) {
 		f.put("c", "f", "first")
@@ -23,7 +25,8 @@ func TestEarlyAck_HoldsAtLevel1(t *testing.T) {
 	})
 }
 
-// A power cut would take such a yes back.
+// TestEarlyAck_RequiresJournalRecord checks that a write is not acknowledged before commit unless
+// the journal records that acknowledgement. Otherwise a power cut would undo it.
 func TestEarlyAck_RequiresJournalRecord(t *testing.T) {
 	withSpaceFixture(t, "a b c", 3, func(f spaceFixture) {
 		f.put("c", "f", "first")
@@ -33,7 +36,7 @@ func TestEarlyAck_RequiresJournalRecord(t *testing.T) {
 		time.AfterFunc(time.Second, func() {
 			canceled, end := context.WithCancel(f.ctx)
 			end()
-			_, _, _ = c.Node.Space(f.space).Write(canceled, c.Account, catalog.Op{Kind: catalog.Mkdir, Name: "d"}, 0) // both go to the journal
+			_, _, _ = c.Node.Space(f.space).Write(canceled, c.Account, catalog.Op{Kind: catalog.Mkdir, Name: "d"}, 0) // puts both writes into the journal
 			c.Node.StopReplica(f.space, errors.New("between two replicas"))
 		})
 		if out, _, err := c.Node.Space(f.space).Write(f.ctx, c.Account, stale, 0); err != nil || out.Status != catalog.PreconditionFailed {
@@ -42,7 +45,9 @@ func TestEarlyAck_RequiresJournalRecord(t *testing.T) {
 	})
 }
 
-// checkConcurrentFolderRemoval has a box remove two folders, while another that it does not hear saves a file in one.
+// checkConcurrentFolderRemoval has the box remover delete two folders, while the box saver, which
+// it cannot reach, writes a file into one of them. That file must survive, and the other folder
+// must be deleted.
 func (f spaceFixture) checkConcurrentFolderRemoval(remover, saver string, disconnect, reconnect func()) {
 	f.upgradeToLevel2()
 	for _, name := range []string{"used", "unused"} {
@@ -87,7 +92,8 @@ func TestRemoveFolder_OnBranchKeepsUnseenFiles(t *testing.T) {
 	})
 }
 
-// Somebody takes his files out of a folder and removes it. One of them goes to a folder that is removed elsewhere.
+// TestRemoveFolder_WaitsForMovesOutOfIt has a user move files out of folders and then delete those
+// folders. One file is moved into a folder that is deleted concurrently at another box.
 func TestRemoveFolder_WaitsForMovesOutOfIt(t *testing.T) {
 	withSpaceFixture(t, "a b c", 3, func(f spaceFixture) {
 		f.upgradeToLevel2()
@@ -100,7 +106,7 @@ func TestRemoveFolder_WaitsForMovesOutOfIt(t *testing.T) {
 		f.put("c", "from/g", "first")
 		f.healAndSync()
 		f.isolate("c")
-		for range 5 { // the move waits for these
+		for range 5 { // the move depends on these writes
 			mustDo(c.Put(f.ctx, f.space, "f", []byte("in the way")))
 			mustDo(c.Remove(f.ctx, f.space, "f"))
 		}

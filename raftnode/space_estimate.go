@@ -11,10 +11,11 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// servicePurgeEstimate is the service, of level 2, by which a box without a replica has another Weigh.
+// servicePurgeEstimate is the RPC service, from format level 2 on, through which a box without a
+// replica calls [Space.EstimatePurge] on another box.
 const servicePurgeEstimate = "redhen/weigh/1"
 
-// maxEstimateNodes is how many nodes one purgeEstimateRequest names.
+// maxEstimateNodes is the maximum number of nodes in one [purgeEstimateRequest].
 const maxEstimateNodes = 4096
 
 type purgeEstimateRequest struct {
@@ -22,14 +23,16 @@ type purgeEstimateRequest struct {
 	Nodes []catalog.NodeID `cbor:"2,keyasint"`
 }
 
-// purgeEstimateRow is one row of the answer: a content, or bytes that would be free.
+// purgeEstimateRow is one row of the reply: either a content, or a number of bytes that would be
+// freed.
 type purgeEstimateRow struct {
 	Content    *manifest.Fingerprint `cbor:"1,keyasint,omitempty"`
 	FreedBytes int64                 `cbor:"2,keyasint,omitempty"`
 }
 
-// EstimatePurge returns the contents that end with files or folders, and how many of their bytes nothing else in
-// this space has. Other spaces are not looked at: nobody is to learn what other people keep.
+// EstimatePurge returns the contents that would be released by purging the given files or folders,
+// and how many of their bytes nothing else in this space uses. It ignores other spaces, so that no
+// user can learn what other users store.
 func (s *Space) EstimatePurge(ctx context.Context, nodes []catalog.NodeID) (contents []manifest.Fingerprint, freed int64, err error) {
 	var list []purgeEstimateRow
 	if rep := s.localReplica(); rep != nil {

@@ -10,8 +10,9 @@ import (
 
 type failFastKey struct{}
 
-// WithFailFast marks reads that are among thousands: for what is not here they ask only boxes
-// that were heard lately, and for bytes only once. To try again is the caller's matter.
+// WithFailFast returns a context for reads that are made by the thousand. For data that is not
+// local, such reads ask only boxes that were online recently, and they request chunks only once.
+// Retrying is up to the caller.
 func WithFailFast(ctx context.Context) context.Context {
 	return context.WithValue(ctx, failFastKey{}, true)
 }
@@ -26,8 +27,9 @@ func (s *Space) fetchChunk(ctx context.Context, h chunk.Hash) ([]byte, error) {
 	return s.chunkSync.Get(ctx, s.circle.fetchSources(s.id, nil), h)
 }
 
-// shouldFailFast reports whether a read in haste has nobody to ask: all other holders are silent.
-// Where there are none, the replica here may be about to begin.
+// shouldFailFast reports whether a fail-fast read has no box to ask, because all other holders are
+// offline. It returns false if there are no other holders, because the local replica may be about
+// to start.
 func (s *Space) shouldFailFast(ctx context.Context) bool {
 	return isFailFast(ctx) && s.localReplica() == nil && len(s.circle.fetchSources(s.id, nil)) > 0 && len(s.onlineSources()) == 0
 }

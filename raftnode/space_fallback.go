@@ -8,10 +8,11 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// A replica that waits for other houses still serves the people here while those are away: with its state where the
-// log is lost, with a stand-in where the state is. Their writes go to the journal. Other boxes get nothing of it.
+// A replica that is waiting for other houses to repair it still serves local users while those
+// houses are offline. It uses its state if the log is lost, and a salvaged state if the state is
+// lost. The users' writes go to the journal. Other boxes get no data from such a fallback replica.
 
-// readableState returns the state that answers for a replica of the circle's shard.
+// readableState returns the state that answers reads for a replica of the circle shard.
 func (r *replica) readableState() *kv.Store {
 	if r.salvagedState != nil {
 		return r.salvagedState.State
@@ -19,7 +20,8 @@ func (r *replica) readableState() *kv.Store {
 	return r.State
 }
 
-// fallbackReplica returns what can answer for a replica that waits to be healed, nil when there is nothing.
+// fallbackReplica returns the replica that can answer reads in place of one that awaits repair, or
+// nil if there is none.
 func (s *Space) fallbackReplica() *replica {
 	switch rep := s.replicas.get(s.id); {
 	case rep == nil:
@@ -31,10 +33,11 @@ func (s *Space) fallbackReplica() *replica {
 	return nil
 }
 
-// isFallback reports whether makeshift may return the replica.
+// isFallback reports whether fallbackReplica may return this replica.
 func (r *replica) isFallback() bool { return r.isLogLost() || r.isSalvagedState() }
 
-// fallbackIfIsolated returns the makeshift while a box that has friends hears none that holds the space.
+// fallbackIfIsolated returns the fallback replica while the circle has other boxes but none that
+// holds the space is reachable. Otherwise it returns nil.
 func (s *Space) fallbackIfIsolated() *replica {
 	rep := s.fallbackReplica()
 	if rep == nil || s.peers.HasNoPeers() || slices.ContainsFunc(s.circle.holders(s.id), s.peers.MayBeOnline) {
@@ -43,7 +46,7 @@ func (s *Space) fallbackIfIsolated() *replica {
 	return rep
 }
 
-// servingReplica returns what answers people here: the replica, or its makeshift.
+// servingReplica returns the replica that answers local users: the local replica or its fallback.
 func (s *Space) servingReplica() *replica {
 	if rep := s.localReplica(); rep != nil {
 		return rep
@@ -51,13 +54,14 @@ func (s *Space) servingReplica() *replica {
 	return s.fallbackIfIsolated()
 }
 
-// salvagedLogWrites returns the writes beyond the state that can be read of a lost log, with room for no more.
+// salvagedLogWrites returns the writes beyond the state that are still readable in a lost log. The
+// slice has no spare capacity.
 func (r *replica) salvagedLogWrites() []catalog.Write {
 	r.salvagedTail.Do(func() {
 		if r.cfg.SalvageLog == nil {
 			return
 		}
-		all, _ := r.cfg.SalvageLog() // then the state is all that is shown
+		all, _ := r.cfg.SalvageLog() // on error, only the state is shown
 		at := r.AppliedPosition()
 		for _, e := range all[r.Shard] {
 			if e.GetIndex() > at.Index && e.GetTerm() >= at.Term {

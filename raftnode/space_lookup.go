@@ -9,23 +9,26 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// Questions that level 2 brought. A replica here answers them at every level. Without one they
-// go to the boxes that read that level; ErrOutdatedBox when none of those holds the space.
+// This file has the queries that were added in format level 2. A local replica answers them at
+// every level. Without one, they go to the boxes that read level 2, and fail with [ErrOutdatedBox]
+// if none of those holds the space.
 
-// ListReverse is List from the other end, beginning in front of the name before ("" for the last).
+// ListReverse is like [Space.List] in reverse order. It starts in front of the name before, or at
+// the last entry if before is "".
 func (s *Space) ListReverse(ctx context.Context, path, before string, limit int) ([]catalog.Entry, error) {
 	return s.listPages(ctx, readListReverse, path, before, limit)
 }
 
-// Find returns files in a directory and below it by their kind and time, the newest first; more
-// says that there may be others (Query.Behind).
+// Find returns the files in and below a directory that match the kind and time in q, newest first.
+// more is true if there may be further results (see [catalog.Query.NextPage]).
 func (s *Space) Find(ctx context.Context, path string, q catalog.Query, limit int) (found []catalog.SearchResult, more bool, err error) {
 	r, err := s.readWithRetry(ctx, readRequest{Kind: readFind, Path: path, Query: q, Limit: limit})
 	return r.Found, r.Truncated || len(r.Found) == clampLimit(limit), err
 }
 
-// Locate returns, as Find has it, the file or directory whose NodeID begins with a prefix of at least catalog.MinNodeIDPrefix
-// bytes. It is catalog.ErrNotFound when there is none, or that is removed.
+// Locate returns the file or directory whose node ID starts with prefix, in the same form as
+// [Space.Find]. The prefix must have at least [catalog.MinNodeIDPrefix] bytes. It returns
+// [catalog.ErrNotFound] if there is no such node, or if the node is in the trash.
 func (s *Space) Locate(ctx context.Context, prefix []byte) (catalog.SearchResult, error) {
 	r, err := s.readWithRetry(ctx, readRequest{Kind: readLocate, Prefix: prefix})
 	if err != nil || len(r.Found) != 1 {
@@ -34,8 +37,9 @@ func (s *Space) Locate(ctx context.Context, prefix []byte) (catalog.SearchResult
 	return r.Found[0], nil
 }
 
-// LookupName returns what is in the way of a name in a directory, as List has it: it has that
-// name, or one that counts as the same. It is nil when nothing is. Old boxes can answer, too.
+// LookupName returns the entry of a directory that has the given name or one that counts as the
+// same, in the same form as [Space.List]. It returns nil if there is none. Boxes at format level 1
+// can answer this query too.
 func (s *Space) LookupName(ctx context.Context, dir, name string) (*catalog.Entry, error) {
 	if s.localReplica() == nil && s.level() < 2 {
 		return s.lookupNameAtLevel1(ctx, dir, name)
@@ -48,7 +52,7 @@ func (s *Space) LookupName(ctx context.Context, dir, name string) (*catalog.Entr
 }
 
 func (s *Space) lookupNameAtLevel1(ctx context.Context, dir, name string) (*catalog.Entry, error) {
-	if catalog.NeedsKeyConversion(name) { // the space may have switched before this box has heard
+	if catalog.NeedsKeyConversion(name) { // the space may have been upgraded without this box knowing yet
 		if e, err := s.Stat(ctx, path.Join(dir, name)); err == nil {
 			return &e, nil
 		}
@@ -60,7 +64,7 @@ func (s *Space) lookupNameAtLevel1(ctx context.Context, dir, name string) (*cata
 	return &near[0], nil
 }
 
-// Rules returns by which rules the space is kept. Old boxes are not asked.
+// Rules returns the rules under which the space is kept. It does not ask boxes at format level 1.
 func (s *Space) Rules(ctx context.Context) (catalog.FormatState, error) {
 	if s.localReplica() == nil {
 		if final := s.finalRules.Load(); final != nil {
@@ -77,8 +81,9 @@ func (s *Space) Rules(ctx context.Context) (catalog.FormatState, error) {
 	return r.Rules, err
 }
 
-// setDigests gives the directories of an answer digests that follow from one for the whole space.
-// So it is at level 1: programs list more than they need, and never miss a change.
+// setDigests gives the directories in a reply digests that are derived from a single digest for the
+// whole space. This is how format level 1 works: clients list more than they need to, but never
+// miss a change.
 func (r readReply) setDigests(spaceDigest catalog.Digest) {
 	for i, e := range r.Entries {
 		if e.IsDir {
@@ -87,7 +92,8 @@ func (r readReply) setDigests(spaceDigest catalog.Digest) {
 	}
 }
 
-// fillRandomDigests is for an answer of another box: at level 1 it does not tell where its state is.
+// fillRandomDigests fills in random digests in a reply from another box. At format level 1, that
+// box does not report the position of its state.
 func (r readReply) fillRandomDigests() {
 	if slices.ContainsFunc(r.Entries, func(e catalog.Entry) bool { return e.IsDir && e.Digest == catalog.Digest{} }) {
 		var random catalog.Digest

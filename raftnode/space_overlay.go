@@ -12,22 +12,22 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// writeOverlay is what readers here see above a replica's state: the writes of this box
-// that the state may not have yet, applied once and kept until something changes. Its
-// methods are safe for concurrent use.
+// writeOverlay is what local readers see on top of a replica's state: this box's writes that the
+// state may not have yet. They are applied once, and the result is cached until something changes.
+// Its methods are safe for concurrent use.
 type writeOverlay struct {
-	mu              sync.Mutex // guards what follows
+	mu              sync.Mutex // guards the fields below
 	rep             *replica
-	applied         uint64          // the state's, when it was made
+	applied         uint64          // the state's applied index when the overlay was built
 	writes          []catalog.Write // applied in this order
-	layer           *kv.Layer       // its base is read only while it is made
-	digest          catalog.Digest  // of the writes
-	uncommitted     []writeRange    // sight.open
-	dependenciesMet bool            // every write found what it builds on
+	layer           *kv.Layer       // its base is read only while the layer is being built
+	digest          catalog.Digest  // digest of writes
+	uncommitted     []writeRange    // see readView.uncommitted
+	dependenciesMet bool            // every write found the writes that it depends on
 }
 
-// applyTo applies the layers of a sight. What was made before is used as far as it goes: while the other houses are
-// away, one more write costs one more step.
+// applyTo applies the pending layers of a read view. It reuses the cached result as far as
+// possible, so that while the other houses are offline, one more write costs only one more step.
 func (c *writeOverlay) applyTo(v *readView) error {
 	r, ws := v.state.Reader, v.writes()
 	if len(ws) == 0 {
@@ -53,18 +53,19 @@ func (c *writeOverlay) applyTo(v *readView) error {
 		v.Reader = layer
 		c.writes, c.dependenciesMet, c.layer, c.uncommitted = ws, unresolved == 0, layer, mergeRanges(c.uncommitted, v.uncommittedRanges(more))
 	}
-	v.Reader, v.pendingDigest, v.uncommitted = c.layer.WithBase(r), c.digest, c.uncommitted // its own copy: others read it, too
+	v.Reader, v.pendingDigest, v.uncommitted = c.layer.WithBase(r), c.digest, c.uncommitted // the view gets its own copy, because other readers share the layer
 	return nil
 }
 
-// reset frees what was made.
+// reset discards the cached result.
 func (c *writeOverlay) reset() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.layer, c.writes = nil, nil
 }
 
-// canExtend reports whether ws go on where the layer ends, above the same state.
+// canExtend reports whether the cached writes are a prefix of ws and were applied to the same
+// state.
 func (c *writeOverlay) canExtend(rep *replica, applied uint64, ws []catalog.Write) bool {
 	if c.layer == nil || c.rep != rep || c.applied != applied || len(ws) < len(c.writes) ||
 		len(ws) > len(c.writes) && !c.dependenciesMet {
@@ -76,12 +77,13 @@ func (c *writeOverlay) canExtend(rep *replica, applied uint64, ws []catalog.Writ
 	return slices.EqualFunc(c.writes, ws[:len(c.writes)], func(a, b catalog.Write) bool { return a.ID == b.ID && a.Level == b.Level })
 }
 
-// withView shows the state here with this box's unsettled writes on top, each once.
+// withView calls fn with the local state and this box's unresolved writes on top, each applied
+// once.
 func (s *Space) withView(rep *replica, fn func(catalog.View) error) error {
 	return s.withReadView(rep, func(v readView) error { return fn(v.View) })
 }
 
-// withReadView is view that tells what that is made of.
+// withReadView is like withView, but also tells fn what the view consists of.
 func (s *Space) withReadView(rep *replica, fn func(readView) error) error {
 	pending := s.pendingLayersOf(rep)
 	return rep.State.ViewWithPosition(func(r kv.Reader, index, term uint64) error {
@@ -93,14 +95,15 @@ func (s *Space) withReadView(rep *replica, fn func(readView) error) error {
 	})
 }
 
-// newReadView returns the sight of a state, to which the layers have yet to be applied.
+// newReadView returns the read view of a state, to which the layers have not been applied yet.
 func (l pendingLayers) newReadView(rep *replica, r kv.Reader, index, term uint64) readView {
 	state := catalog.View{Reader: r}
 	return readView{View: state, pendingLayers: l, rep: rep, state: state, statePos: entry.Position{Term: term, Index: index}}
 }
 
-// pendingLayersOf returns what readers here see above the state of a replica: what this box keeps, and while the space is apart
-// all that the log has, too. A part of that was decided, and answered as kept in two houses; which, only a box knows that is away.
+// pendingLayersOf returns what local readers see on top of a replica's state. That is this box's
+// outbox and, while the space is partitioned, the whole log as well. Part of that log was committed
+// and reported as durable in two houses, but only an offline box knows which part.
 func (s *Space) pendingLayersOf(rep *replica) pendingLayers {
 	l := pendingLayers{outboxWrites: s.outbox.VisibleWrites()}
 	switch {
@@ -114,7 +117,8 @@ func (s *Space) pendingLayersOf(rep *replica) pendingLayers {
 	return l
 }
 
-// viewWithWrites shows the state of a replica with writes on top that it may not have yet.
+// viewWithWrites calls fn with a replica's state and, on top of it, writes that the state may not
+// have yet.
 func viewWithWrites(rep *replica, ws []catalog.Write, fn func(catalog.View) error) error {
 	return rep.State.ViewWithIndex(func(r kv.Reader, applied uint64) error {
 		layer := kv.NewLayer(r)
@@ -125,9 +129,9 @@ func viewWithWrites(rep *replica, ws []catalog.Write, fn func(catalog.View) erro
 	})
 }
 
-// applyToLayer applies writes to a layer. One that builds on another which comes later
-// in the list, as may be after a restart, is tried again behind it. It returns how
-// many found nothing to build on.
+// applyToLayer applies writes to a layer. After a restart, a write may depend on one that comes
+// later in the list. Such a write is retried after that one. The result is the number of writes
+// whose dependencies were not found.
 func applyToLayer(layer *kv.Layer, index uint64, ws []catalog.Write) (unresolved int, err error) {
 	for progress := true; progress && len(ws) > 0; {
 		var again []catalog.Write
@@ -147,10 +151,12 @@ func applyToLayer(layer *kv.Layer, index uint64, ws []catalog.Write) (unresolved
 	return len(ws), nil
 }
 
-// stillVisibleTail returns what undecided returned last until the state here has decided all of it: whoever has seen a file
-// is not to miss it while the others come back, and the line, perhaps, goes again.
+// stillVisibleTail returns the last result of unappliedLogWrites until the local state has an
+// outcome for all of it. A user who has seen a file must not lose sight of it while the other boxes
+// come back and the connection perhaps fails again.
 //
-// Its last entry is decided when the state has it, or one of a later term: that leader had it in its log, or never will.
+// The last entry has an outcome once the state has applied that index or an entry of a later term.
+// The leader of that term either had the entry in its log, or never will.
 func (r *replica) stillVisibleTail() ([]catalog.Write, entry.Position) {
 	r.visibleTail.Lock()
 	defer r.visibleTail.Unlock()
@@ -160,7 +166,8 @@ func (r *replica) stillVisibleTail() ([]catalog.Write, entry.Position) {
 	return r.visibleTail.writes, r.visibleTail.end
 }
 
-// unappliedLogWrites returns the writes that the log has beyond the state, with room for no more, and where it ends.
+// unappliedLogWrites returns the writes that are in the log but not in the state, and the end of
+// the log. The slice has no spare capacity.
 func (r *replica) unappliedLogWrites() ([]catalog.Write, entry.Position) {
 	end, applied := r.LastLogPosition(), r.AppliedIndex()
 	if end.Index <= applied {
@@ -175,20 +182,20 @@ func (r *replica) unappliedLogWrites() ([]catalog.Write, entry.Position) {
 			return nil, entry.Position{}
 		}
 		for i := range ws {
-			ws[i].DedupFloor = 0 // it would hide what this box keeps, which comes behind
+			ws[i].DedupFloor = 0 // a floor would hide this box's outbox writes, which are applied later
 		}
 		r.visibleTail.end, r.visibleTail.applied, r.visibleTail.writes = end, applied, slices.Clip(ws)
 	}
 	return r.visibleTail.writes, r.visibleTail.end
 }
 
-// ownLogTailWrites returns the writes of this box that its log has beyond the state.
+// ownLogTailWrites returns this box's own writes that are in the log but not in the state.
 func (r *replica) ownLogTailWrites() ([]catalog.Write, error) {
 	ws, err := r.readLogTailWrites()
 	return slices.DeleteFunc(ws, func(w catalog.Write) bool { return w.ID.Box != r.cfg.Box }), err
 }
 
-// readLogTailWrites returns the writes that the log has beyond the state, in their order.
+// readLogTailWrites reads the writes that are in the log but not in the state, in log order.
 func (r *replica) readLogTailWrites() (ws []catalog.Write, err error) {
 	err = r.ForEachUnappliedEntry(func(e *pb.Entry) error {
 		if w, ok := entry.ExtractWrite(e); ok {

@@ -13,7 +13,7 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// listRootLocally lists the root as readers here see it.
+// listRootLocally returns the names in the root folder as local readers see them.
 func listRootLocally(t *testing.T, s *Space, rep *replica) (list []string) {
 	t.Helper()
 	r, err := s.readLocal(rep, readRequest{Kind: readList})
@@ -26,8 +26,8 @@ func listRootLocally(t *testing.T, s *Space, rep *replica) (list []string) {
 	return list
 }
 
-// TestOverlay_CachedMatchesRebuilt guards that the layer that is kept between reads shows what
-// one made anew would: whatever is written, settled, applied or taken back between them.
+// TestOverlay_CachedMatchesRebuilt checks that the overlay that is cached between reads shows the
+// same as a newly built one, whatever is written, resolved, applied or withdrawn between the reads.
 func TestOverlay_CachedMatchesRebuilt(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	s, rep := newSpaceWithPendingWrites(t, 3)
@@ -36,7 +36,7 @@ func TestOverlay_CachedMatchesRebuilt(t *testing.T) {
 		switch rng.IntN(5) {
 		case 0, 1:
 			addPendingWrite(t, s, 1000+i)
-		case 2: // a write of this box is committed, and the state has it
+		case 2: // a local write is committed and applied
 			if len(s.outbox.PendingWrites()) == 0 {
 				continue
 			}
@@ -44,12 +44,12 @@ func TestOverlay_CachedMatchesRebuilt(t *testing.T) {
 			index++
 			mustApplyWrite(t, rep, index, p.Write)
 			s.finishWrite(t.Context(), p, entry.Result{Write: catalog.Outcome{Index: index}})
-		case 3: // one of another box
+		case 3: // another box's write is applied
 			index++
 			other := catalog.WriteID{Box: "12D3KooWGcSoRSqvDuog8MQxL7L2dixeEPWGkQ7v3L9N5iS5CrRF", Incarnation: 1, Seq: uint64(i + 1)}
 			mustApplyWrite(t, rep, index, catalog.Write{ID: other, Time: 1, DedupFloor: other.Seq, Op: catalog.Op{
 				Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprintf("other %d", i), ModTime: 1}})
-		case 4: // one that is kept nowhere yet is not shown
+		case 4: // a write that is not in the journal yet is not shown
 			if _, err := s.acceptWrite("", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprintf("quiet %d", i), ModTime: 1}, false); err != nil {
 				t.Fatal(err)
 			}
@@ -57,7 +57,7 @@ func TestOverlay_CachedMatchesRebuilt(t *testing.T) {
 		var want []string
 		var journaled []catalog.Write
 		for _, p := range s.outbox.PendingWrites() {
-			if len(journaled) < s.outbox.Status().JournaledWrites { // those come first
+			if len(journaled) < s.outbox.Status().JournaledWrites { // the journaled writes come first
 				journaled = append(journaled, p.Write)
 			}
 		}

@@ -27,7 +27,8 @@ func mustApplyWrite(t *testing.T, rep *replica, index uint64, w catalog.Write) {
 	}
 }
 
-// TestOverlay_ConcurrentReaders guards that many read at once while writes come and go.
+// TestOverlay_ConcurrentReaders checks that many goroutines can read concurrently while uncommitted
+// writes are added.
 func TestOverlay_ConcurrentReaders(t *testing.T) {
 	s, rep := newSpaceWithPendingWrites(t, 50)
 	var wg sync.WaitGroup
@@ -48,8 +49,8 @@ func TestOverlay_ConcurrentReaders(t *testing.T) {
 	wg.Wait()
 }
 
-// TestRemoteRead_HedgesToNextHolder guards that a box that hangs does not hold a reader up,
-// and that one that fails costs no waiting.
+// TestRemoteRead_HedgesToNextHolder checks that a holder that hangs delays a read only by the
+// hedging interval, and that a holder that fails causes no delay.
 func TestRemoteRead_HedgesToNextHolder(t *testing.T) {
 	const hangs, fails, answers = 'h', 'f', 'a'
 	for boxes, want := range map[string]time.Duration{
@@ -65,7 +66,7 @@ func TestRemoteRead_HedgesToNextHolder(t *testing.T) {
 				box := ident.BoxID(fmt.Sprint("box ", i))
 				holders = append(holders, box)
 				if kind == fails {
-					continue // it is not there
+					continue // the box is not on the network
 				}
 				mesh.Join(box).Handle(serviceRead, func(ctx context.Context, _ ident.BoxID, st transport.Stream) {
 					if kind == hangs {
@@ -91,7 +92,8 @@ func TestRemoteRead_HedgesToNextHolder(t *testing.T) {
 	}
 }
 
-// TestRemoteRead_OmitsTokenFieldsForLevel1Holder guards that a box of level 1 gets no field that it does not know: it would not answer.
+// TestRemoteRead_OmitsTokenFieldsForLevel1Holder checks that a box at format level 1 is sent no
+// field that it does not know, because it would not answer such a request.
 func TestRemoteRead_OmitsTokenFieldsForLevel1Holder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, _ := newSpaceWithPendingWrites(t, 0)

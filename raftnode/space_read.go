@@ -14,22 +14,24 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// serviceRead is the service by which a box without a replica asks one that has it.
+// serviceRead is the RPC service through which a box without a replica reads from a box that has
+// one.
 const serviceRead = "redhen/read/1"
 
-// Limits of one answer.
+// Limits of one request or reply.
 const (
-	maxListRows       = 1000 // rows of one List or Removed
+	maxListRows       = 1000 // rows in one reply to List or ListTrash
 	maxSearchResults  = 200
-	maxOwnWritesBytes = 256 << 10 // bytes of unsettled writes in one question; the older go first
+	maxOwnWritesBytes = 256 << 10 // bytes of unresolved writes in one request; older writes are sent first
 )
 
 const (
-	readRetryTimeout = 2 * time.Second        // how long a read is tried again that no replica answers
-	readHedgeDelay   = 400 * time.Millisecond // how long one box is waited for before the next is asked beside it
+	readRetryTimeout = 2 * time.Second        // how long a read is retried while no replica answers
+	readHedgeDelay   = 400 * time.Millisecond // how long to wait for one box before also asking the next
 )
 
-// readKind says what is asked. The numbers are sent: never reused.
+// readKind says what a read request asks for. The values are sent over the network and must never
+// be reused.
 type readKind uint8
 
 const (
@@ -41,38 +43,38 @@ const (
 	readSearch   readKind = 6
 	readStats    readKind = 7
 
-	// From level 2 on.
+	// The following kinds exist from format level 2 on.
 	readListReverse readKind = 8
 	readFind        readKind = 9
 	readLookupName  readKind = 10
 	readRules       readKind = 11
 	readLocate      readKind = 12
-	readCheckToken  readKind = 13 // Space.CheckReadToken
-	readOutboxQuery readKind = 14 // whether one of the open writes of Has is in the outbox; also of a box without a replica
+	readCheckToken  readKind = 13 // see Space.CheckReadToken
+	readOutboxQuery readKind = 14 // whether the outbox has an uncommitted write of RequiredScope; needs no replica
 )
 
-// readRequest is one question about a space.
+// readRequest is one query about a space.
 type readRequest struct {
 	Shard      ident.ShardID `cbor:"1,keyasint"`
 	Kind       readKind      `cbor:"2,keyasint"`
-	Path       string        `cbor:"3,keyasint,omitempty"` // or the text to search for
+	Path       string        `cbor:"3,keyasint,omitempty"` // for a search, the text to search for
 	Cursor     string        `cbor:"4,keyasint,omitempty"`
 	Limit      int           `cbor:"5,keyasint,omitempty"`
-	MinIndex   uint64        `cbor:"6,keyasint,omitempty"` // the state must have applied so much
-	OwnWrites  [][]byte      `cbor:"7,keyasint,omitempty"` // catalog.Write: what the asking box accepted and the state may lack
-	AllowStale bool          `cbor:"8,keyasint,omitempty"` // whatever the state has
+	MinIndex   uint64        `cbor:"6,keyasint,omitempty"` // the state must have applied at least this index
+	OwnWrites  [][]byte      `cbor:"7,keyasint,omitempty"` // encoded writes that the asking box accepted and the state may lack
+	AllowStale bool          `cbor:"8,keyasint,omitempty"` // answer from whatever the state has
 
-	// From level 2 on.
+	// The following fields are sent from format level 2 on.
 	Query         catalog.Query `cbor:"9,keyasint,omitzero"`
-	Date          int64         `cbor:"10,keyasint,omitempty"` // on the asker's wall, by which the ends of locks are told
-	Prefix        []byte        `cbor:"11,keyasint,omitempty"` // of a NodeID
-	RequiredScope []byte        `cbor:"12,keyasint,omitempty"` // a packed extent, of which the answer must show all
-	ShownScope    []byte        `cbor:"13,keyasint,omitempty"` // one that other boxes have shown; it asks for the reply's Shown, Covers and Apart
+	Date          int64         `cbor:"10,keyasint,omitempty"` // the asker's wall clock, in which lock expiry times are reported
+	Prefix        []byte        `cbor:"11,keyasint,omitempty"` // prefix of a node ID
+	RequiredScope []byte        `cbor:"12,keyasint,omitempty"` // an encoded readScope that the reply must cover
+	ShownScope    []byte        `cbor:"13,keyasint,omitempty"` // a readScope that other boxes have shown; requests ShownScope, CoversShown and Partitioned
 
-	needsBarrier bool // not sent: only an answer from behind a barrier counts
+	needsBarrier bool // not sent; only a reply from after a barrier is accepted
 }
 
-// readReply answers it. Missing says that the path leads nowhere.
+// readReply answers a [readRequest]. A Code of codeNotFound means that the path does not exist.
 type readReply struct {
 	Entries     []catalog.Entry        `cbor:"1,keyasint,omitempty"`
 	Versions    []catalog.Version      `cbor:"2,keyasint,omitempty"`
@@ -81,15 +83,16 @@ type readReply struct {
 	Found       []catalog.SearchResult `cbor:"5,keyasint,omitempty"`
 	Stats       catalog.Stats          `cbor:"6,keyasint,omitempty"`
 	Code        string                 `cbor:"7,keyasint,omitempty"`
-	Truncated   bool                   `cbor:"8,keyasint,omitempty"` // the list was cut to fit a frame
-	Applied     uint64                 `cbor:"9,keyasint,omitempty"` // of the state that answered; zero when it may be behind what the asker saw
+	Truncated   bool                   `cbor:"8,keyasint,omitempty"` // the list was truncated to fit in a frame
+	Applied     uint64                 `cbor:"9,keyasint,omitempty"` // index of the answering state; zero if it may be behind what the asker saw
 	Rules       catalog.FormatState    `cbor:"10,keyasint,omitzero"`
-	ShownScope  []byte                 `cbor:"11,keyasint,omitempty"` // a packed mark of what the answer was read from
-	CoversShown bool                   `cbor:"12,keyasint,omitempty"` // that has all of the call's Shown
-	Partitioned bool                   `cbor:"13,keyasint,omitempty"` // the box that answers is
+	ShownScope  []byte                 `cbor:"11,keyasint,omitempty"` // an encoded read token for the view that the reply was read from
+	CoversShown bool                   `cbor:"12,keyasint,omitempty"` // that view covers the request's ShownScope
+	Partitioned bool                   `cbor:"13,keyasint,omitempty"` // the answering box is partitioned
 }
 
-// truncateToFrame cuts a list of entries until the reply fits a frame: their properties may be large.
+// truncateToFrame truncates the lists until the reply fits in a frame. The properties of entries
+// can be large.
 func (r readReply) truncateToFrame() readReply {
 	for len(r.Entries) > 1 && len(wire.MustMarshal(r)) > wire.MaxFrameSize {
 		r.Entries, r.Truncated = r.Entries[:len(r.Entries)/2], true
@@ -100,17 +103,17 @@ func (r readReply) truncateToFrame() readReply {
 	return r
 }
 
-// The codes of readReply, and the errors they stand for.
+// Values of readReply.Code. See replyCodeErrors for the errors that they stand for.
 const (
 	codeNoReplica    = "not-here"
 	codeBehind       = "behind"
 	codeNotFound     = "missing"
 	codeNotDirectory = "not-directory"
 	codeBadName      = "bad-name"
-	codeTokenLost    = "lost" // to readCheckToken alone
+	codeTokenLost    = "lost" // only in reply to readCheckToken
 )
 
-// errReplicaBehind says that a replica has not all that readers here have seen.
+// errReplicaBehind means that a replica does not have everything that local readers have seen.
 var errReplicaBehind = errors.New("the replica is behind")
 
 func replyCodeErrors() map[string]error {
@@ -122,7 +125,7 @@ func replyCodeErrors() map[string]error {
 	}
 }
 
-// Stat returns what stands at a path; the root is "".
+// Stat returns the entry at a path. The path of the root is "".
 func (s *Space) Stat(ctx context.Context, path string) (catalog.Entry, error) {
 	r, err := s.readWithRetry(ctx, readRequest{Kind: readStat, Path: path})
 	if err != nil || len(r.Entries) != 1 {
@@ -138,8 +141,9 @@ func errOrNotFound(err error) error {
 	return err
 }
 
-// List returns at most limit entries of a directory in the order of their names,
-// beginning behind the name after ("" for the first). Their contents have a size only.
+// List returns at most limit entries of a directory, ordered by name. It starts behind the name
+// after, or at the first entry if after is "". The contents of the entries have only their size
+// set.
 func (s *Space) List(ctx context.Context, path, after string, limit int) ([]catalog.Entry, error) {
 	return s.listPages(ctx, readList, path, after, limit)
 }
@@ -162,40 +166,41 @@ func (s *Space) listPages(ctx context.Context, kind readKind, path, after string
 	}
 }
 
-// Versions returns the kept versions of a file, the newest first.
+// Versions returns the retained versions of a file, newest first.
 func (s *Space) Versions(ctx context.Context, path string) ([]catalog.Version, error) {
 	r, err := s.readWithRetry(ctx, readRequest{Kind: readVersions, Path: path})
 	return r.Versions, err
 }
 
-// ListTrash returns at most limit removed files and directories, from a cursor on.
+// ListTrash returns at most limit files and directories from the trash, starting at the cursor
+// from.
 func (s *Space) ListTrash(ctx context.Context, from string, limit int) ([]catalog.TrashEntry, error) {
 	r, err := s.readWithRetry(ctx, readRequest{Kind: readTrash, Cursor: from, Limit: limit})
 	return r.Trash, err
 }
 
-// Locks returns the locks in force.
+// Locks returns the active locks.
 func (s *Space) Locks(ctx context.Context) ([]catalog.Lock, error) {
 	r, err := s.readWithRetry(ctx, readRequest{Kind: readLocks})
 	return r.Locks, err
 }
 
-// Search returns at most limit entries whose names have all words of text; more says that
-// there may be others. Another box, which answers while none of this one's replicas can,
-// gives maxSearchResults at most.
+// Search returns at most limit entries whose names contain all words of text. more is true if there
+// may be further results. If no local replica can answer, another box does, and returns at most
+// [maxSearchResults] entries.
 func (s *Space) Search(ctx context.Context, text string, limit int) (found []catalog.SearchResult, more bool, err error) {
 	r, err := s.readWithRetry(ctx, readRequest{Kind: readSearch, Path: text, Limit: limit})
 	return r.Found, r.Truncated || len(r.Found) >= limit || len(r.Found) == maxSearchResults && s.localReplica() == nil, err
 }
 
-// Stats returns how much the space holds.
+// Stats returns how much data the space holds.
 func (s *Space) Stats(ctx context.Context) (catalog.Stats, error) {
 	r, err := s.readWithRetry(ctx, readRequest{Kind: readStats})
 	return r.Stats, err
 }
 
-// readWithRetry answers from this box's replica, else from the first other one that can. A
-// replica that is about to begin, moves or is restored, is waited for a little.
+// readWithRetry answers a read from the local replica, or else from the first other replica that
+// can. It waits briefly for a replica that is about to start, is moving, or is being restored.
 func (s *Space) readWithRetry(ctx context.Context, q readRequest) (readReply, error) {
 	if s.shouldFailFast(ctx) {
 		return readReply{}, cmp.Or(s.errIfLost(), ErrPartitioned)
@@ -214,9 +219,9 @@ func (s *Space) readWithRetry(ctx context.Context, q readRequest) (readReply, er
 	}
 }
 
-// readStale is for when nobody has all that readers here have seen, as while a new
-// leader is found: an answer from what there is, with the last writes of this box on
-// top, is better than none.
+// readStale is the last resort when no replica has everything that local readers have seen, for
+// example during a leader election. An answer from the available state, with this box's last writes
+// on top, is better than none.
 func (s *Space) readStale(ctx context.Context, q readRequest, err error) (readReply, error) {
 	if rep := s.fallbackReplica(); rep != nil && !errors.Is(err, errReplicaBehind) {
 		return s.readLocal(rep, q)
@@ -238,7 +243,7 @@ func (s *Space) readOnce(ctx context.Context, q readRequest) (readReply, error) 
 	return s.readRemote(ctx, q)
 }
 
-// readRemote has a holder answer, as the replica here would.
+// readRemote gets a holder to answer as a local replica would.
 func (s *Space) readRemote(ctx context.Context, q readRequest) (readReply, error) {
 	if err := s.errIfLost(); err != nil {
 		return readReply{}, err
@@ -272,7 +277,8 @@ func (s *Space) readRemote(ctx context.Context, q readRequest) (readReply, error
 	return r, replyCodeErrors()[r.Code]
 }
 
-// rankHolders returns the holders as they are asked: the nearest first, but before all those in reach that tell what they show.
+// rankHolders returns the holders in the order in which they are asked. Reachable holders that
+// report what they show come first. Within each group, the nearest is first.
 func (s *Space) rankHolders(holders []ident.BoxID) []ident.BoxID {
 	var first, rest []ident.BoxID
 	for _, box := range s.peers.SortByRTT(holders) {
@@ -285,11 +291,11 @@ func (s *Space) rankHolders(holders []ident.BoxID) []ident.BoxID {
 	return append(first, rest...)
 }
 
-// hedgedRead returns the first answer of the boxes, which are asked in this order:
-// the next one when one fails, or beside it when it is slow.
+// hedgedRead asks the boxes in order and returns the first answer. It asks the next box when one
+// fails, or in parallel when one is slow.
 func (s *Space) hedgedRead(ctx context.Context, q readRequest, boxes []ident.BoxID) (readReply, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // of those that are still asked
+	defer cancel() // cancels the requests that are still running
 	type answer struct {
 		r   readReply
 		err error
@@ -304,7 +310,7 @@ func (s *Space) hedgedRead(ctx context.Context, q readRequest, boxes []ident.Box
 			if asked < len(boxes) {
 				box := boxes[asked]
 				asked++
-				go func() { // ends with its call, and that with ctx
+				go func() { // ends with its call, which ends with ctx
 					r, err := s.readFromBox(ctx, q, box)
 					answers <- answer{r, err}
 				}()
@@ -324,7 +330,7 @@ func (s *Space) hedgedRead(ctx context.Context, q readRequest, boxes []ident.Box
 	return readReply{}, last
 }
 
-// readFromBox asks one box.
+// readFromBox sends a read request to one box.
 func (s *Space) readFromBox(ctx context.Context, q readRequest, box ident.BoxID) (r readReply, err error) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
@@ -347,7 +353,8 @@ func (s *Space) readFromBox(ctx context.Context, q readRequest, box ident.BoxID)
 	return r, err
 }
 
-// readRequirements returns what another box must know to show what readers here have seen.
+// readRequirements returns what another box needs in order to show what local readers have seen:
+// the minimum index, and this box's own writes.
 func (s *Space) readRequirements(recent bool) (index uint64, own [][]byte) {
 	ws := s.outbox.VisibleWrites()
 	if recent {
@@ -368,12 +375,12 @@ func (s *Space) readRequirements(recent bool) (index uint64, own [][]byte) {
 	return s.seenIndex, own
 }
 
-// recordSeenIndex notes what readers here have seen of the state of another box: the next
-// one that answers must have as much.
+// recordSeenIndex records how much of another box's state local readers have seen. The next box
+// that answers must have at least as much.
 func (s *Space) recordSeenIndex(asked, index uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if index > 0 && s.seenIndex == asked { // less than was asked for, where that was seen on a branch
+	if index > 0 && s.seenIndex == asked { // index may be lower than requested, if the requested one was seen on a branch
 		s.seenIndex = index
 	}
 	s.seenIndex = max(s.seenIndex, index)

@@ -15,34 +15,38 @@ import (
 	"redhen/raftnode/replica/outbox"
 )
 
-// What Has says of a mark.
+// Errors returned by [Space.CheckReadToken].
 var (
-	// ErrBehindToken says that this box lacks some of what a mark covers, and that it may come.
+	// ErrBehindToken means that this box lacks some of what a read token covers, and that it may
+	// still arrive.
 	ErrBehindToken = errors.New("this box has not all that was shown")
-	// ErrTokenLost says that this box will never have all that a mark covers, or that nobody can tell.
+	// ErrTokenLost means that this box will never have everything that a read token covers, or that
+	// no box can verify it.
 	ErrTokenLost = errors.New("what was shown cannot be vouched for")
 )
 
-// readTokenTracker is what a space remembers so that Shown and Has keep their word where its reads go back: when a leader takes entries
-// out of the log, a state is restored, or another box answers.
+// readTokenTracker is what a space remembers so that ReadToken and CheckReadToken keep their
+// guarantees when its reads go back in time. That can happen when a leader removes entries from the
+// log, a state is restored, or another box answers.
 type readTokenTracker struct {
-	lastRemoteBarrier atomic.Pointer[time.Time] // the last barrier at another box
+	lastRemoteBarrier atomic.Pointer[time.Time] // time of the last barrier on another box
 
-	mu                sync.Mutex   // guards what follows
-	guaranteed        scopeWindow  // by Has, or by a barrier at another box: no read shows less
-	guaranteeCount    uint64       // counts what was added to it
-	verifiedSource    viewSource   // is known to show all of it
-	shownLocally      scopeWindow  // shown by the replicas here, but for the outbox
-	lastRecorded      viewKey      // what was added to near last
+	mu                sync.Mutex   // guards the fields below
+	guaranteed        scopeWindow  // by CheckReadToken or a barrier on another box; no read may show less
+	guaranteeCount    uint64       // number of additions to guaranteed
+	verifiedSource    viewSource   // a source that is known to show all of guaranteed
+	shownLocally      scopeWindow  // shown by the local replicas, not including the outbox
+	lastRecorded      viewKey      // the view that was last added to shownLocally
 	shownRemotely     scopeWindow  // shown by other boxes
-	lastRemoteScope   readScope    // by the last one
-	remoteUpdateCount uint64       // counts what was added to far
-	resolvedWrites    []writeRange // settled while no replica was here, and in no answer of another box yet
-	holderPartitioned bool         // the last other box that answered said so
-	holderAnsweredAt  time.Time    // when it did
+	lastRemoteScope   readScope    // shown by the last other box that answered
+	remoteUpdateCount uint64       // number of additions to shownRemotely
+	resolvedWrites    []writeRange // resolved without a local replica, and not yet in any reply of another box
+	holderPartitioned bool         // the last other box that answered reported that it is partitioned
+	holderAnsweredAt  time.Time    // when that box answered
 }
 
-// viewSource is a replica with the end of its log that is shown. Of one source a later sight has all that an earlier one had.
+// viewSource is a replica together with the end of its log that is visible. A later view from the
+// same source has everything that an earlier one had.
 type viewSource struct {
 	rep        *replica
 	logTailEnd entry.Position
@@ -50,18 +54,19 @@ type viewSource struct {
 
 func (v readView) source() viewSource { return viewSource{v.rep, v.logTailEnd} }
 
-// viewKey tells sights apart, as far as marks.near has them.
+// viewKey distinguishes read views, to the extent that shownLocally records them.
 type viewKey struct {
 	viewSource
 	statePos    entry.Position
 	windowStart time.Time
 }
 
-// scopeWindow holds what is added to it for tokenRetention at least, and for twice that at most.
+// scopeWindow accumulates read scopes. It keeps each one for at least tokenRetention and at most
+// twice as long.
 type scopeWindow struct {
 	older, newer         readScope
-	newerSince           time.Time // of newer
-	newerUsed, olderUsed bool      // something was added to newer, to older
+	newerSince           time.Time // when newer was started
+	newerUsed, olderUsed bool      // whether something was added to newer and to older
 }
 
 func (m *scopeWindow) expire(now time.Time) {
@@ -73,7 +78,7 @@ func (m *scopeWindow) expire(now time.Time) {
 	}
 }
 
-// add and all put extents together by join.
+// add adds a scope. Like the method all, it combines scopes with join.
 func (m *scopeWindow) add(now time.Time, e readScope, join func(a, b readScope) readScope) {
 	m.expire(now)
 	m.newer, m.newerUsed = join(m.newer, e), true
@@ -84,29 +89,31 @@ func (m *scopeWindow) all(now time.Time, join func(a, b readScope) readScope) re
 	return join(m.older, m.newer)
 }
 
-// ReadToken returns a mark that covers every write that this box has answered, and all that reads here have returned. It asks no
-// other box. Of what reads show no more, such as an entry that a new leader dropped, it knows for 15 seconds at least.
+// ReadToken returns a token that covers every write that this box has acknowledged, and everything
+// that local reads have returned. It asks no other box. It also covers, for at least 15 seconds,
+// data that reads no longer show, such as an entry that a new leader dropped.
 //
-// A box of release 68d5f35 does not tell what it shows. After one has answered a read for this box, the mark is lost from the start.
+// A box running release 68d5f35 does not report what it shows. After such a box has answered a read
+// for this box, the token is lost from the start.
 func (s *Space) ReadToken(ctx context.Context) (ReadToken, error) {
 	if err := ctx.Err(); err != nil {
 		return ReadToken{}, err
 	}
 	if rep := s.servingReplica(); rep != nil {
 		var e readScope
-		if s.withReadView(rep, func(v readView) error { e = s.shownScope(v); return nil }) == nil { // else reads go elsewhere, too
+		if s.withReadView(rep, func(v readView) error { e = s.shownScope(v); return nil }) == nil { // on error, reads go to other boxes too
 			return e.toReadToken(), nil
 		}
 	}
 	var ids []catalog.WriteID
-	for _, w := range s.outbox.VisibleWrites() { // first: what leaves the outbox is in marks.wrote by then
+	for _, w := range s.outbox.VisibleWrites() { // read first: a write that leaves the outbox is in tokens.resolvedWrites by then
 		ids = append(ids, w.ID)
 	}
 	local, remote := s.tokens.recentlyShown(s.now(), true)
 	return readScope{space: s.id, uncommitted: rangesOf(ids)}.union(local).unionAcrossHistories(remote).toReadToken(), nil
 }
 
-// shownScope returns what a sight shows, and what was shown lately and is not in it.
+// shownScope returns what a view shows, plus whatever was shown recently and is not in the view.
 func (s *Space) shownScope(v readView) readScope {
 	e := v.scope()
 	local, remote := s.tokens.recentlyShown(s.now(), false)
@@ -119,8 +126,8 @@ func (s *Space) shownScope(v readView) readScope {
 	return e
 }
 
-// recentlyShown returns what the replicas here have shown lately, and what other boxes have or were given. While those
-// answer, their last word does not age.
+// recentlyShown returns what the local replicas have shown recently, and what other boxes have
+// shown or were sent. While other boxes answer the reads, their last reply does not expire.
 func (m *readTokenTracker) recentlyShown(now time.Time, readsAreRemote bool) (local, remote readScope) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -131,12 +138,14 @@ func (m *readTokenTracker) recentlyShown(now time.Time, readsAreRemote bool) (lo
 	return m.shownLocally.all(now, readScope.union), remote
 }
 
-// CheckReadToken returns nil only if reads here show all that a mark covers, or what has replaced it since, and Shown covers it from now on.
-// Should this box fall back behind it, its reads fail in the place of showing less, for 15 seconds at least. Otherwise it returns
-// ErrBehindToken or ErrTokenLost; the latter also for a mark of another space.
+// CheckReadToken returns nil only if local reads show everything that a token covers, or whatever
+// has replaced it since. From then on, [Space.ReadToken] covers it too. If this box later falls
+// behind the token, its reads fail instead of showing less, for at least 15 seconds. Otherwise
+// CheckReadToken returns [ErrBehindToken] or [ErrTokenLost]. It also returns the latter for a token
+// of another space.
 //
-// It needs no other box for a yes, unless there is no replica here. Before a no it asks the others, if they are in
-// reach, for a few seconds at most.
+// A positive result needs no other box, unless there is no local replica. Before it returns an
+// error, it asks the other boxes that are reachable, for at most a few seconds.
 func (s *Space) CheckReadToken(ctx context.Context, m ReadToken) error {
 	e, ok := decodeReadScope([]byte(m.packed))
 	if !ok || e.space != s.id || e.outboxBootID == unverifiable {
@@ -161,7 +170,8 @@ func (s *Space) CheckReadToken(ctx context.Context, m ReadToken) error {
 	})
 }
 
-// checkWithBarrier returns what covers says of a replica. Where that is behind and nothing more will come, the mark is lost.
+// checkWithBarrier returns the result of covers for a replica. If the replica is behind and nothing
+// more will arrive, it returns [ErrTokenLost].
 func (s *Space) checkWithBarrier(ctx context.Context, rep *replica, covers func() (lacking []writeRange, _ error)) error {
 	ctx, cancel := context.WithTimeout(ctx, tokenCheckTimeout)
 	defer cancel()
@@ -182,8 +192,9 @@ func (s *Space) checkWithBarrier(ctx context.Context, rep *replica, covers func(
 	return err
 }
 
-// mayBePending reports whether one of some writes may wait in an outbox: here, or at the box that accepted it. One that
-// has left the circle does not count, nor does one that is there and too old to be asked.
+// mayBePending reports whether one of the writes may still be waiting in an outbox, either here or
+// on the box that accepted it. A box that has left the circle does not count. Neither does a box
+// that is online but too old to be asked.
 func (s *Space) mayBePending(ctx context.Context, ranges []writeRange) bool {
 	return s.outboxHasAny(ranges) || slices.ContainsFunc(s.peers.OtherMembers(), func(box ident.BoxID) bool {
 		tag := boxTagOf(box)
@@ -204,7 +215,7 @@ func (s *Space) outboxHasAny(ranges []writeRange) bool {
 	return slices.ContainsFunc(s.outbox.PendingWrites(), func(p *outbox.PendingWrite) bool { return rangesContain(ranges, p.ID) })
 }
 
-// guarantee has reads show an extent, which one source does now.
+// guarantee requires later reads to show the scope e, which the source by currently does.
 func (m *readTokenTracker) guarantee(now time.Time, e readScope, by viewSource) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -214,7 +225,8 @@ func (m *readTokenTracker) guarantee(now time.Time, e readScope, by viewSource) 
 	}
 }
 
-// admitView is told of each sight from which a reader here is answered. It is false where that has less than was vouched for.
+// admitView is called for each view from which a local read is answered. It returns false if the
+// view shows less than was guaranteed.
 func (m *readTokenTracker) admitView(now time.Time, v readView) bool {
 	m.mu.Lock()
 	required, guaranteeCount, known := m.guaranteed.all(now, readScope.union), m.guaranteeCount, m.verifiedSource == v.source()
@@ -232,7 +244,7 @@ func (m *readTokenTracker) admitView(now time.Time, v readView) bool {
 	return true
 }
 
-// recordView remembers a sight of a replica here.
+// recordView remembers a view of a local replica.
 func (m *readTokenTracker) recordView(now time.Time, v readView) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

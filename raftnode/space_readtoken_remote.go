@@ -12,11 +12,13 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// Marks and barriers at a box without a replica: it asks the holders. Those of level 2 tell with each answer what it
-// showed, and give none that shows less than the asking box has vouched for.
+// This file implements read tokens and barriers on a box that has no replica, and therefore asks
+// the holders. Holders at format level 2 report with each reply what it showed. They never send a
+// reply that shows less than the asking box has guaranteed.
 
-// Barrier returns when the reads that follow here show everything that was committed when it was called: they are
-// linearizable. It needs a quorum (raft's ReadIndex), and tries until ctx ends. A box without a replica asks one that has it.
+// Barrier waits until subsequent local reads show everything that was committed at the time of the
+// call, which makes them linearizable. It needs a quorum (Raft's ReadIndex), and retries until ctx
+// ends. A box without a replica asks a box that has one.
 func (s *Space) Barrier(ctx context.Context) error {
 	for {
 		if s.localReplica() != nil {
@@ -34,7 +36,8 @@ func (s *Space) Barrier(ctx context.Context) error {
 	}
 }
 
-// remoteBarrier tries once. It does not where a makeshift would answer the reads that follow.
+// remoteBarrier makes one attempt at a barrier on another box. It fails if a fallback replica would
+// answer the subsequent reads.
 func (s *Space) remoteBarrier(ctx context.Context) error {
 	// mutant: a makeshift passes a barrier
 	if s.fallbackIfIsolated() != nil {
@@ -49,20 +52,22 @@ func (s *Space) remoteBarrier(ctx context.Context) error {
 	return err
 }
 
-// allowsFallback reports whether a makeshift may answer: not soon after a barrier at another box.
+// allowsFallback reports whether a fallback replica may answer reads. It may not do so shortly
+// after a barrier on another box.
 func (m *readTokenTracker) allowsFallback(now time.Time) bool {
 	passed := m.lastRemoteBarrier.Load()
 	return passed == nil || now.Sub(*passed) >= tokenRetention
 }
 
-// Partitioned reports whether this box knows already that a Barrier would fail now. Without a replica it goes by whom it
-// hears, and by what the last holder said that it asked.
+// Partitioned reports whether this box already knows that [Space.Barrier] would fail now. Without a
+// local replica, it relies on which boxes are online, and on what the last holder that it asked
+// reported.
 func (s *Space) Partitioned() bool {
 	if rep := s.localReplica(); rep != nil {
 		return rep.isPartitioned()
 	}
 	if holders := s.circle.holders(s.id); !slices.ContainsFunc(holders, s.peers.MayBeOnline) {
-		return len(holders) > 0 && !s.circle.isSpaceLost(s.id) // then it fails with ErrSpaceLost
+		return len(holders) > 0 && !s.circle.isSpaceLost(s.id) // for a lost space, Barrier fails with ErrSpaceLost instead
 	}
 	s.tokens.mu.Lock()
 	partitioned, answeredAt := s.tokens.holderPartitioned, s.tokens.holderAnsweredAt
@@ -70,7 +75,7 @@ func (s *Space) Partitioned() bool {
 	return partitioned && (s.now().Sub(answeredAt) < partitionTimeout || !s.reachesMostVoters())
 }
 
-// reachesMostVoters goes by the placement.
+// reachesMostVoters reports whether a majority of the voters in the placement may be reachable.
 func (s *Space) reachesMostVoters() bool {
 	p, _ := s.circle.placement(s.id)
 	margin := 0
@@ -86,7 +91,7 @@ func (s *Space) reachesMostVoters() bool {
 	return margin > 0
 }
 
-// checkTokenRemotely is Has by the word of a holder.
+// checkTokenRemotely implements [Space.CheckReadToken] by asking a holder.
 func (s *Space) checkTokenRemotely(ctx context.Context, e readScope) error {
 	if s.shouldFailFast(ctx) {
 		return ErrBehindToken
@@ -104,7 +109,8 @@ func (s *Space) checkTokenRemotely(ctx context.Context, e readScope) error {
 	return fmt.Errorf("%w: %w", ErrBehindToken, err)
 }
 
-// prepareRequest returns q with what holders of level 2 are told of marks, and how many answers have come so far.
+// prepareRequest returns q with the token information for holders at format level 2. It also
+// returns the number of remote updates so far.
 func (m *readTokenTracker) prepareRequest(now time.Time, q readRequest) (_ readRequest, updateCount uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -119,8 +125,9 @@ func (m *readTokenTracker) prepareRequest(now time.Time, q readRequest) (_ readR
 
 func (m ReadToken) bytes() []byte { return []byte(m.packed) }
 
-// recordReply remembers what another box has shown. It takes the place of all before it where that box says so, and no
-// other answer has come since the question.
+// recordReply remembers what another box has shown. That replaces everything remembered earlier,
+// provided that the box reports covering it and no other reply has arrived since the request was
+// made.
 func (m *readTokenTracker) recordReply(now time.Time, r readReply, updateCount uint64, hasWritten bool) {
 	shown, ok := decodeReadScope(r.ShownScope)
 	if !ok {
@@ -139,7 +146,8 @@ func (m *readTokenTracker) recordReply(now time.Time, r readReply, updateCount u
 	m.remoteUpdateCount++
 }
 
-// recordResolvedWrite remembers a write that leaves the outbox while no replica is here. Space.seen has its index by then.
+// recordResolvedWrite remembers a write that leaves the outbox while there is no local replica.
+// Space.seenIndex already includes its index.
 func (m *readTokenTracker) recordResolvedWrite(now time.Time, id catalog.WriteID, out catalog.Outcome) {
 	if out.Status.IsRejected() {
 		return
@@ -152,14 +160,14 @@ func (m *readTokenTracker) recordResolvedWrite(now time.Time, id catalog.WriteID
 	m.remoteUpdateCount++
 }
 
-// recordHolderStatus remembers whether a holder is apart.
+// recordHolderStatus remembers whether a holder reported that it is partitioned.
 func (m *readTokenTracker) recordHolderStatus(now time.Time, partitioned bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.holderPartitioned, m.holderAnsweredAt = partitioned, now
 }
 
-// addScopeToReply adds to an answer what it showed, if the other box has asked for that.
+// addScopeToReply adds to a reply what the view showed, if the other box asked for that.
 func (v readView) addScopeToReply(q readRequest, r *readReply) {
 	if q.ShownScope == nil {
 		return
@@ -168,7 +176,7 @@ func (v readView) addScopeToReply(q readRequest, r *readReply) {
 	r.ShownScope, r.CoversShown = v.scope().toReadToken().bytes(), ok && v.checkStillCovers(before) == nil
 }
 
-// checkTokenForPeer is Has for another box.
+// checkTokenForPeer implements [Space.CheckReadToken] for another box.
 func (s *Space) checkTokenForPeer(ctx context.Context, rep *replica, from ident.BoxID, q readRequest) (r readReply, _ error) {
 	e, ok := decodeReadScope(q.RequiredScope)
 	if !ok {
@@ -189,7 +197,8 @@ func (s *Space) checkTokenForPeer(ctx context.Context, rep *replica, from ident.
 	return r, err
 }
 
-// serveOutboxQuery tells another box, by codeBehind, that one of some writes is in the outbox here.
+// serveOutboxQuery tells another box, with codeBehind, that one of the given writes is in the local
+// outbox.
 func (ss *spaceRegistry) serveOutboxQuery(q readRequest) readReply {
 	e, _ := decodeReadScope(q.RequiredScope)
 	if s := ss.all()[q.Shard]; s != nil && s.outboxHasAny(e.uncommitted) {

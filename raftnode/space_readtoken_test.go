@@ -15,7 +15,7 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// readTokenAt lists the top folder at a box, and returns the mark of that answer.
+// readTokenAt lists the root folder at a box and returns the read token for that response.
 func (f spaceFixture) readTokenAt(box string) raftnode.ReadToken {
 	f.Helper()
 	_, err := f.spaceAt(box).List(f.ctx, "", "", 1000)
@@ -25,6 +25,8 @@ func (f spaceFixture) readTokenAt(box string) raftnode.ReadToken {
 	return m
 }
 
+// checkReadToken checks that [raftnode.Space.CheckReadToken] returns want for the token at a box,
+// within five seconds.
 func (f spaceFixture) checkReadToken(box string, m raftnode.ReadToken, want error) {
 	f.Helper()
 	began := time.Now()
@@ -51,7 +53,8 @@ func (f spaceFixture) takeOverFrom(survivor, lost string) {
 	waitUntil(f.T, f.ctx, survivor+" decides", func() bool { return shardStatusAt(f.T, f.ctx, f.circle.Box(survivor), f.space).IsLeader })
 }
 
-// holdersAndNonHolder returns the names of the boxes that hold the space, and of one that does not.
+// holdersAndNonHolder returns the names of the boxes that hold the space, and the name of one box
+// that does not.
 func (f spaceFixture) holdersAndNonHolder() (holders []string, other string) {
 	for _, b := range f.circle.AllBoxes() {
 		if _, _, err := b.Node.StateHash(f.space); err == nil {
@@ -88,7 +91,7 @@ func TestReadToken_PartitionedHousesAcceptOwnTokens(t *testing.T) {
 		if before.HasUncommittedWrites() || !ofA.HasUncommittedWrites() || !f.spaceAt("a").Partitioned() {
 			f.Errorf("open before: %v, now: %v; apart: %v", before.HasUncommittedWrites(), ofA.HasUncommittedWrites(), f.spaceAt("a").Partitioned())
 		}
-		for range 3 { // as they are, just started, and when they know again that they are apart
+		for range 3 { // before a restart, right after one, and once the partition is noticed again
 			f.checkReadToken("a", before, nil)
 			f.checkReadToken("b", before, nil)
 			f.checkReadToken("a", ofA, nil)
@@ -107,7 +110,8 @@ func TestReadToken_PartitionedHousesAcceptOwnTokens(t *testing.T) {
 	})
 }
 
-// Of what a box applied last, only its log knows after a power cut.
+// TestReadToken_SurvivesPowerCutWithoutPeers restarts a box with no peer reachable. After the power
+// cut, the entries that the box applied last are only in its log.
 func TestReadToken_SurvivesPowerCutWithoutPeers(t *testing.T) {
 	withBothLevels(t, "a b", 2, func(f spaceFixture) {
 		f.put("b", "last", "1")
@@ -170,7 +174,9 @@ func TestReadToken_SurvivesLosslessTakeover(t *testing.T) {
 	})
 }
 
-// The house that decided alone ends with a write that changes nothing, so that only the place in the log tells.
+// TestReadToken_LostWhenTakeoverDropsEntries checks tokens for entries that the only voter
+// committed and a takeover then dropped. One token follows only a rejected write, which changes
+// nothing, so that only its position in the log reveals the loss.
 func TestReadToken_LostWhenTakeoverDropsEntries(t *testing.T) {
 	withVoterAndLearner(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		f := spaceFixture{t, ctx, c, space}
@@ -204,7 +210,8 @@ func TestReadToken_LostOnOtherBranch(t *testing.T) {
 	})
 }
 
-// An old card gives the same term and index to other writes.
+// TestReadToken_LostAfterDiskRollback covers a rolled-back disk, on which other writes get the term
+// and index that the token refers to.
 func TestReadToken_LostAfterDiskRollback(t *testing.T) {
 	withBothLevels(t, "a", 1, func(f spaceFixture) {
 		a := f.circle.Box("a")
@@ -243,7 +250,8 @@ func TestReadToken_LostWithUncommittedWrites(t *testing.T) {
 	})
 }
 
-// Every other write is refused, so that the rest cannot be named in a mark.
+// TestReadToken_OverflowIsValidOnlyAtItsBox has every second uncommitted write rejected, so that
+// the remaining writes form too many ranges to fit into a read token.
 func TestReadToken_OverflowIsValidOnlyAtItsBox(t *testing.T) {
 	withSpaceFixture(t, "a b", 2, func(f spaceFixture) {
 		f.put("a", "taken", "1")
@@ -306,14 +314,14 @@ func TestReadToken_AtBoxWithoutReplica(t *testing.T) {
 func TestBarrier_AtBoxWithoutReplica(t *testing.T) {
 	withBothLevels(t, "a b c d e", 3, func(f spaceFixture) {
 		holders, nonHolder := f.holdersAndNonHolder()
-		f.put(nonHolder, "first", "1") // from now on it asks for so much, and no holder passes a barrier by itself
+		f.put(nonHolder, "first", "1") // later reads request this index, so no holder runs its own barrier
 		f.healAndSync()
 		leader := waitForLeader(f.T, f.ctx, f.circle, f.space)
 		late := f.circle.Box(holders[0])
 		if late == leader {
 			late = f.circle.Box(holders[1])
 		}
-		for _, name := range holders { // the one that lags is asked first
+		for _, name := range holders { // makes the lagging holder the first to be asked
 			if b := f.circle.Box(name); b != late {
 				f.circle.Mesh.SetLink(f.circle.Box(nonHolder).Key.BoxID(), b.Key.BoxID(), transport.LinkConfig{Latency: 50 * time.Millisecond})
 			}
@@ -330,7 +338,9 @@ func TestBarrier_AtBoxWithoutReplica(t *testing.T) {
 	})
 }
 
-// A box that was given up hears nobody, and without its log shows what its state has. Its calls may be answered all the same.
+// TestBarrier_FailsWhileServingStaleState covers a box that was removed from the circle and has
+// lost its log. The box receives no heartbeats and serves the stale contents of its state file,
+// although its peer may still answer its requests.
 func TestBarrier_FailsWhileServingStaleState(t *testing.T) {
 	withSpaceFixture(t, "a b", 2, func(f spaceFixture) {
 		b := f.circle.Box("b")
@@ -341,7 +351,7 @@ func TestBarrier_FailsWhileServingStaleState(t *testing.T) {
 		f.takeOverFrom("a", "b")
 		f.put("a", "since", "2")
 		f.must(errors.Join(b.DeleteLog(), b.Start()))
-		f.must(f.barrierAt("b")) // just started, it takes the others to be there
+		f.must(f.barrierAt("b")) // right after a start, b assumes that its peers are online
 		f.checkContents("b", "1", "2")
 		time.Sleep(5 * time.Second)
 		f.checkListingFailsFor("b", 5*time.Second)
@@ -353,7 +363,8 @@ func TestBarrier_FailsWhileServingStaleState(t *testing.T) {
 	})
 }
 
-// Holders of level 1 do not tell what they show, and are not asked.
+// TestReadToken_LostWithLevel1Holders covers holders at format level 1. They do not report what
+// their responses include, and they are not asked to check a token.
 func TestReadToken_LostWithLevel1Holders(t *testing.T) {
 	withSpaceFixture(t, "a b c", 2, func(f spaceFixture) {
 		holders, nonHolder := f.holdersAndNonHolder()
@@ -367,7 +378,9 @@ func TestReadToken_LostWithLevel1Holders(t *testing.T) {
 	})
 }
 
-// The holder that showed a write of its own goes, and the one that answers now has never seen it.
+// TestRead_MonotonicWhenHolderChanges takes away the holder that showed one of its own uncommitted
+// writes. The holder that answers afterwards has never seen that write, so listings must fail for a
+// while instead of omitting the file.
 func TestRead_MonotonicWhenHolderChanges(t *testing.T) {
 	withSpaceFixture(t, "a b c", 2, func(f spaceFixture) {
 		f.upgradeToLevel2()
@@ -387,7 +400,8 @@ func TestRead_MonotonicWhenHolderChanges(t *testing.T) {
 	})
 }
 
-// A leader that was cut off shows an entry of another box, which the next leader takes out of its log.
+// TestRead_MonotonicWhenLogIsTruncated has a partitioned leader show another box's entry, which the
+// next leader truncates from the log. The file must never be missing from a listing.
 func TestRead_MonotonicWhenLogIsTruncated(t *testing.T) {
 	withSpaceFixture(t, "a b c", 3, func(f spaceFixture) {
 		f.upgradeToLevel2()
@@ -400,7 +414,7 @@ func TestRead_MonotonicWhenLogIsTruncated(t *testing.T) {
 		f.circle.Mesh.SetFrameFilter(func(from, _ ident.BoxID, frame []byte) bool {
 			return from != old.Key.BoxID() || !raftnode.HasRaftMessages(frame)
 		})
-		go f.spaceAt(author.Name).Write(f.ctx, author.Account, op, 0) // ends with its box
+		go f.spaceAt(author.Name).Write(f.ctx, author.Account, op, 0) // returns when its box stops
 		time.Sleep(time.Second)
 		author.Crash()
 		f.must(author.Start())

@@ -15,16 +15,16 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// replicateChunks makes a majority of the voters hold all chunks of a content, and returns
-// the replicas that do. A content without chunks needs none. A large one goes to no
-// more voters than are needed, the nearest: the line out of a house is thin, and the
-// others fetch from those while it arrives.
+// replicateChunks stores all chunks of a content on a majority of the voters, and returns the
+// replicas that have them. A content without chunks needs no holders. A large content goes only to
+// as many voters as needed, the nearest ones, because a house's uplink is slow. The other replicas
+// fetch it from those voters while it arrives.
 func (s *Space) replicateChunks(ctx context.Context, c *manifest.Content) ([]ident.ReplicaID, error) {
 	if c == nil || len(c.Chunks) == 0 {
 		return nil, nil
 	}
 	var hs []chunk.Hash
-	for h, err := range manifest.Walk(ctx, *c, s.getChunk) { // a copy may be of what this box does not hold
+	for h, err := range manifest.Walk(ctx, *c, s.getChunk) { // a copied file may have chunks that this box does not store
 		if err != nil {
 			return nil, err
 		}
@@ -33,7 +33,7 @@ func (s *Space) replicateChunks(ctx context.Context, c *manifest.Content) ([]ide
 	m := s.membership()
 	var holders []ident.ReplicaID
 	// mutant: the name before the bytes
-	isLocal := s.contents.hasAllChunks(hs) // of a copy, this box may miss them
+	isLocal := s.contents.hasAllChunks(hs) // this box may lack the chunks of a copied file
 	if isLocal {
 		holders = m.ReplicasOnBox(s.cfg.Box)
 	}
@@ -45,25 +45,28 @@ func (s *Space) replicateChunks(ctx context.Context, c *manifest.Content) ([]ide
 	if err == nil {
 		return holders, nil
 	}
-	if len(holders) > 0 && !s.contents.lacksFreeSpaceFor(s.id, *c) { // at the next try this box may be the one that is missing
+	if len(holders) > 0 && !s.contents.lacksFreeSpaceFor(s.id, *c) { // in the next attempt, this box may be the holder that is needed
 		_ = s.contents.fetchMissing(ctx, s.id, s.circle.fetchSources(s.id, m.BoxesOfReplicas(holders)), hs)
 	}
-	if !isLocal && err == ErrPartitioned { // nobody else was there to ask
+	if !isLocal && err == ErrPartitioned { // there was no other box to ask
 		err = fmt.Errorf("%w: %w", ErrPartitioned, chunk.ErrMissing)
 	}
 	return nil, err
 }
 
-// pushFunc brings some chunks to a box. spare are the voters that are not sent them.
+// pushFunc sends some chunks to a box. The alternatives are the voters that are not being sent the
+// chunks.
 type pushFunc func(ctx context.Context, to ident.BoxID, alternatives []ident.BoxID) error
 
-// smallContentPush is the pushing of a small content, which shares its round trips with others.
+// smallContentPush returns the pushFunc for a small content, which shares its round trips with
+// other contents.
 func (s *Space) smallContentPush(c manifest.Content) pushFunc {
 	p := chunksync.SmallChunk{Hash: c.Chunks[0], Size: c.Size, SendEagerly: s.cfg.Chunks.TakeRecentlyAdded(c.Chunks[0])}
 	return func(ctx context.Context, to ident.BoxID, _ []ident.BoxID) error { return s.courier.Push(ctx, to, p) }
 }
 
-// largeContentPush is the pushing of a large content: the replicas that are not sent it fetch it from one that is.
+// largeContentPush returns the pushFunc for a large content. The replicas that are not sent the
+// content fetch it from one that is.
 func (s *Space) largeContentPush(m confstate.Membership, hs []chunk.Hash, get chunksync.ChunkSource) pushFunc {
 	var learners []ident.BoxID
 	for id, box := range m.BoxByReplica {
@@ -76,8 +79,9 @@ func (s *Space) largeContentPush(m confstate.Membership, hs []chunk.Hash, get ch
 	}
 }
 
-// pushToMajority pushes to voters until they are a majority with the holders: to all at once, or to as few as can be. It
-// returns who holds the chunks then, also after an error.
+// pushToMajority pushes to voters until they form a majority together with holders. It pushes
+// either to all voters at once or to as few as possible. It returns the replicas that then hold the
+// chunks, even after an error.
 func (s *Space) pushToMajority(ctx context.Context, m confstate.Membership, holders []ident.ReplicaID, all bool, push pushFunc) ([]ident.ReplicaID, error) {
 	ctx, cancel := context.WithCancel(chunksync.WithSpace(ctx, s.id))
 	defer cancel()
@@ -108,9 +112,9 @@ func (s *Space) pushToMajority(ctx context.Context, m confstate.Membership, hold
 		switch {
 		case p.err == nil:
 			holders = append(holders, m.ReplicasOnBox(p.box)...)
-		case errors.Is(p.err, errTargetSlow): // it may be the only one after all
+		case errors.Is(p.err, errTargetSlow): // the slow box may turn out to be the only option
 			to = s.pusher.rankTargets(slices.Concat(to, []ident.BoxID{p.box}))
-		case !errors.Is(last, chunksync.ErrPeerDiskFull): // that can be helped
+		case !errors.Is(last, chunksync.ErrPeerDiskFull): // keep a disk-full error, because that can be remedied
 			last = fmt.Errorf("%w: %w", ErrPartitioned, p.err)
 		}
 	}
@@ -118,7 +122,7 @@ func (s *Space) pushToMajority(ctx context.Context, m confstate.Membership, hold
 	return holders, nil
 }
 
-// otherVoterBoxes returns the other boxes with a vote, the nearest first.
+// otherVoterBoxes returns the other boxes that have a vote, nearest first.
 func (s *Space) otherVoterBoxes(m confstate.Membership) []ident.BoxID {
 	var boxes []ident.BoxID
 	for id, box := range m.BoxByReplica {
@@ -130,8 +134,8 @@ func (s *Space) otherVoterBoxes(m confstate.Membership) []ident.BoxID {
 	return s.peers.SortByRTT(slices.Compact(boxes))
 }
 
-// membership is what this box knows of the space's replicas: from its own
-// replica, else from the placement.
+// membership returns the space's replicas as this box knows them, from the local replica or else
+// from the placement.
 func (s *Space) membership() confstate.Membership {
 	if rep := s.localReplica(); rep != nil {
 		return *rep.Members()

@@ -11,8 +11,9 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// A large file leaves the writer's house once: the nearest voter gets it, and the
-// other one from there. A small one goes to both at once.
+// TestChunkPush_LargeFileIsUploadedOnce checks that a large file crosses the writer's uplink once.
+// The nearest voter receives it, and the other voter fetches it from there. A small file is sent to
+// both voters at once.
 func TestChunkPush_LargeFileIsUploadedOnce(t *testing.T) {
 	withCircle(t, []string{"oak", "mill", "hill"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		space := createSpace(t, ctx, c, 3)
@@ -22,7 +23,7 @@ func TestChunkPush_LargeFileIsUploadedOnce(t *testing.T) {
 			c.Mesh.SetLink(from.Key.BoxID(), hill.Key.BoxID(), transport.LinkConfig{Latency: 40 * time.Millisecond})
 		}
 		c.Mesh.SetUploadRate(oak.Key.BoxID(), 1<<20)
-		time.Sleep(5 * time.Second) // beats tell how far everybody is
+		time.Sleep(5 * time.Second) // lets heartbeats measure the round-trip times
 
 		sent := func() int64 {
 			return c.Mesh.Traffic(oak.Key.BoxID(), mill.Key.BoxID()).StreamBytes +

@@ -2,5 +2,5 @@ package raftnode
 
 import "redhen/provision/ident"
 
-// Shard returns which space it is, at every box.
+// Shard returns the ID of the space, which is the same on every box.
 func (s *Space) Shard() ident.ShardID { return s.id }

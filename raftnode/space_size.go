@@ -8,10 +8,11 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// maxCachedDirSizes is of how many directories of a space the bytes are remembered.
+// maxCachedDirSizes is the maximum number of directories per space whose size is cached.
 const maxCachedDirSizes = 1 << 16
 
-// dirSizeCache remembers the bytes below directories. No catalog has them: a directory of level 1 would begin at zero.
+// dirSizeCache caches the total size of the files below each directory. The catalog does not store
+// these sizes, because a directory created at format level 1 would start at zero.
 type dirSizeCache struct {
 	mu    sync.Mutex
 	byDir map[catalog.NodeID]dirSize
@@ -22,8 +23,8 @@ type dirSize struct {
 	bytes  int64
 }
 
-// Size returns the bytes of a file, or of all files below a directory. Only directories
-// are listed for it whose digests have changed since they were counted here.
+// Size returns the size in bytes of a file, or of all files below a directory. It lists only the
+// directories whose digests have changed since this box last summed them.
 func (s *Space) Size(ctx context.Context, path string) (int64, error) {
 	e, err := s.Stat(ctx, path)
 	if err != nil {
@@ -53,7 +54,7 @@ func (s *Space) treeSize(ctx context.Context, dirPath string, e catalog.Entry) (
 		}
 		more = len(list) == maxListRows
 	}
-	if now, err := s.Stat(ctx, dirPath); err == nil && now.Digest == e.Digest { // else the sum is of no one state
+	if now, err := s.Stat(ctx, dirPath); err == nil && now.Digest == e.Digest { // otherwise the sum mixes several states
 		s.dirSizes.put(e, bytes)
 	}
 	return bytes, nil

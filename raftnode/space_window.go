@@ -7,17 +7,19 @@ import (
 	"time"
 )
 
-// sendWindow bounds the writes of a space that are sent side by side: initialSendWindow, and one more for each that was decided
-// within sendWindowPeriod. So a wide line is filled after a round trip or two, and in front of a thin one, where
-// beats wait with them, no more writes queue than it carries in that time. The zero value is ready, and safe for concurrent use.
+// sendWindow limits how many writes of a space are sent concurrently. The limit is
+// initialSendWindow, plus one for each write that was committed within sendWindowPeriod. A fast
+// connection is therefore filled after a round trip or two. On a slow connection, where heartbeats
+// queue behind the writes, no more writes queue up than it can carry in that period. The zero value
+// is ready to use, and safe for concurrent use.
 type sendWindow struct {
-	mu            sync.Mutex // guards what follows
+	mu            sync.Mutex // guards the fields below
 	inFlight      int
-	recentCommits []time.Time     // the oldest first
-	waiters       []chan struct{} // each is closed when it is its turn
+	recentCommits []time.Time     // times of recent commits, oldest first
+	waiters       []chan struct{} // each channel is closed when its waiter gets a slot
 }
 
-// acquire waits for a place, in the order of coming; false when ctx ends first.
+// acquire waits for a slot, in order of arrival. It returns false if ctx ends first.
 func (w *sendWindow) acquire(ctx context.Context) bool {
 	turn := make(chan struct{})
 	w.mu.Lock()
@@ -38,7 +40,7 @@ func (w *sendWindow) acquire(ctx context.Context) bool {
 	return true
 }
 
-// release gives a place back.
+// release returns a slot. committed says whether the write was committed.
 func (w *sendWindow) release(committed bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -49,7 +51,7 @@ func (w *sendWindow) release(committed bool) {
 	w.admitWaiters()
 }
 
-// admitWaiters is called with mu held.
+// admitWaiters gives free slots to waiters. The caller must hold mu.
 func (w *sendWindow) admitWaiters() {
 	for len(w.recentCommits) > 0 && (initialSendWindow+len(w.recentCommits) > maxSendWindow || time.Since(w.recentCommits[0]) > sendWindowPeriod) {
 		w.recentCommits = w.recentCommits[1:]

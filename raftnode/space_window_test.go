@@ -14,7 +14,8 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// putConcurrently writes n files of a size, so many at once, and returns how long that took, and how many are kept in one house alone.
+// putConcurrently writes n files of the given size with the given concurrency. It returns the
+// elapsed time and the number of writes that were durable in only one house.
 func putConcurrently(t *testing.T, ctx context.Context, b *raftnodetest.Box, space ident.ShardID, n, size, concurrency int) (time.Duration, int64) {
 	var next, singleCopy atomic.Int64
 	var wg sync.WaitGroup
@@ -36,24 +37,26 @@ func putConcurrently(t *testing.T, ctx context.Context, b *raftnodetest.Box, spa
 	return time.Since(began), singleCopy.Load()
 }
 
-// Small files share their round trips, whether their bytes ride in the log or are a chunk.
+// TestWrite_SmallFilesShareRoundTrips checks that concurrent writes of small files share their
+// round trips, whether the content is inline in the log entry or stored as a chunk.
 func TestWrite_SmallFilesShareRoundTrips(t *testing.T) {
 	withCircle(t, []string{"oak", "mill", "hill"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		const trip = 100 * time.Millisecond
 		space, oak, mill := createSpace(t, ctx, c, 3), c.Box("oak"), c.Box("mill")
 		c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: trip / 2})
-		putConcurrently(t, ctx, oak, space, 5, 10, 1) // it leads
+		putConcurrently(t, ctx, oak, space, 5, 10, 1) // makes oak the leader
 		for _, row := range []struct {
 			n, size, concurrency int
 			trips                time.Duration
-		}{{1, 20_000, 1, 2}, {480, 100, 128, 7}, {96, 20_000, 96, 6}} { // the window begins at 32
+		}{{1, 20_000, 1, 2}, {480, 100, 128, 7}, {96, 20_000, 96, 6}} { // the send window starts at 32
 			time.Sleep(time.Second)
 			if took, singleCopy := putConcurrently(t, ctx, oak, space, row.n, row.size, row.concurrency); took > (row.trips+1)*trip-trip/10 || singleCopy > 0 {
 				t.Errorf("%+v: %v, %d in one house", row, took, singleCopy)
 			}
 		}
 
-		// On a thin line beats wait behind what is sent. In three round trips it carries 15 writes at most, and each lets two more follow the first 32.
+		// On a slow uplink, heartbeats queue behind the data that was sent. This uplink carries at
+		// most 15 writes in three round trips, and each of them lets two more follow the first 32.
 		time.Sleep(time.Second)
 		c.Mesh.SetUploadRate(oak.Key.BoxID(), 100_000)
 		sent := func() int64 { return c.Mesh.Traffic(oak.Key.BoxID(), mill.Key.BoxID()).FrameBytes }

@@ -16,21 +16,24 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// ErrNotEnoughHouses says that a write insisted on more houses than could be reached.
-// It was not kept, or only as an unconfirmed write that may still arrive.
+// ErrNotEnoughHouses means that a write required more houses than could be reached. The write was
+// either not stored, or stored only as an unconfirmed write that may still take effect.
 var ErrNotEnoughHouses = errors.New("needs one more house")
 
-// ErrShuttingDown says that the box is being stopped: nothing was kept.
+// ErrShuttingDown means that the box is shutting down. Nothing was stored.
 var ErrShuttingDown = outbox.ErrClosed
 
-// Write has op happen in the space. It returns when the write is committed and
-// visible here, or, when that takes longer than earlyAckTimeout or the space is apart,
-// once the journal here holds it. On a disk without any room nothing is accepted
-// (chunk.ErrDiskFull). kept is the number of houses that have it on
-// disk; 1 means that it is kept here and on its way. With insist of 2 or more it
-// returns ErrNotEnoughHouses instead of an answer from one house. ErrOutdatedBox refuses a kind
-// of op that the circle does not read yet. Bytes that went past a full disk are not kept
-// here: their write is committed, or ErrCommitTimeout.
+// Write applies op to the space. It returns when the write is committed and visible locally. If
+// that takes longer than [earlyAckTimeout], or the space is partitioned, it returns once the write
+// is in the local journal.
+//
+// copies is the number of houses that have the write on disk. A value of 1 means that the write is
+// stored here and is still being replicated. If minCopies is 2 or more, Write returns
+// [ErrNotEnoughHouses] instead of an acknowledgement from one house.
+//
+// A completely full disk accepts nothing ([chunk.ErrDiskFull]). Write returns [ErrOutdatedBox] for
+// a kind of operation that the circle cannot read yet. Content that was forwarded past a full disk
+// is not stored here, so its write is either committed or fails with [ErrCommitTimeout].
 func (s *Space) Write(ctx context.Context, author ident.AccountID, op catalog.Op, minCopies int) (out catalog.Outcome, copies int, err error) {
 	if s.cfg.RaftLog.IsDiskFull() {
 		return out, 0, fmt.Errorf("write: %w", chunk.ErrDiskFull)
@@ -39,7 +42,7 @@ func (s *Space) Write(ctx context.Context, author ident.AccountID, op catalog.Op
 		return out, 0, err
 	}
 	if minCopies > 1 && (s.isReplicaPartitioned() || s.membership().MinQuorumHouses(s.peers.HouseOf) < minCopies) {
-		return out, 0, ErrNotEnoughHouses // before anything is kept
+		return out, 0, ErrNotEnoughHouses // before anything is stored
 	}
 	if err := s.checkQuotaForCopy(author, op.Content); err != nil {
 		return out, 0, err
@@ -55,8 +58,9 @@ func (s *Space) Write(ctx context.Context, author ident.AccountID, op catalog.Op
 	return s.awaitResult(ctx, p, minCopies, forwarded)
 }
 
-// awaitResult waits for a write to settle, and keeps it here when that takes long. One whose bytes have passed this box
-// by cannot be kept here: for that an election is worth waiting for.
+// awaitResult waits for a write to be resolved, and journals it locally if that takes too long. A
+// write whose content was forwarded past this box cannot be stored here, so for such a write it is
+// worth waiting for an election.
 func (s *Space) awaitResult(ctx context.Context, p *outbox.PendingWrite, minCopies int, forwarded bool) (catalog.Outcome, int, error) {
 	timeout := time.NewTimer(earlyAckTimeout)
 	defer timeout.Stop()
@@ -96,18 +100,18 @@ func (s *Space) awaitResult(ctx context.Context, p *outbox.PendingWrite, minCopi
 		res := p.WaitForResult()
 		return res.Write, res.Copies, nil
 	}
-	if !out.Status.IsRejected() && s.tentativeOutcome(p, out).Status.IsRejected() { // a rival came just before the promise
+	if !out.Status.IsRejected() && s.tentativeOutcome(p, out).Status.IsRejected() { // a conflicting write arrived just before the acknowledgement
 		s.overlay.reset()
 	}
 	s.notifyChanged()
 	return out, 1, nil
 }
 
-// tentativeOutcome is the outcome as this house alone can know it: what the write does
-// to the state here. It is no yes unless the journal has promised one.
+// tentativeOutcome returns the outcome as far as this house alone can know it: the effect of the
+// write on the local state. It is not an acknowledgement until the journal has recorded one.
 func (s *Space) tentativeOutcome(p *outbox.PendingWrite, out catalog.Outcome) catalog.Outcome {
 	if rep := s.servingReplica(); rep != nil {
-		_ = s.withView(rep, func(v catalog.View) error { // the write is kept, whatever can be read now
+		_ = s.withView(rep, func(v catalog.View) error { // the write is stored, whether or not the state is readable now
 			if local, ok := v.Outcome(p.ID); ok {
 				out = local
 			}
@@ -120,7 +124,8 @@ func (s *Space) tentativeOutcome(p *outbox.PendingWrite, out catalog.Outcome) ca
 	return out
 }
 
-// acceptWrite gives an operation its place in this box's order.
+// acceptWrite adds an operation to the outbox, which fixes its place in the order of this box's
+// writes.
 func (s *Space) acceptWrite(author ident.AccountID, op catalog.Op, needsCommit bool) (*outbox.PendingWrite, error) {
 	level, now := s.level(), int64(0)
 	if op.Kind.MinLevel() > level {
@@ -133,23 +138,25 @@ func (s *Space) acceptWrite(author ident.AccountID, op catalog.Op, needsCommit b
 	return s.outbox.Accept(w, level, s.currentEra(), needsCommit)
 }
 
-// startSending has writes of the outbox sent, each by itself.
+// startSending starts sending the given outbox writes, each in its own goroutine.
 func (s *Space) startSending(ps ...*outbox.PendingWrite) {
 	for _, p := range ps {
 		s.spawn(func(nodeCtx context.Context) { s.sendUntilResolved(nodeCtx, p) })
 	}
 }
 
-// sendUntilResolved brings one write to the others until it is settled or the Node ends. What it builds on is settled before. A
-// state that has not heard of that after a long time never will: disks were lost that had it, or lied. Then it waits for nothing.
+// sendUntilResolved sends one write to the other boxes until it is resolved or the Node stops. The
+// writes that it depends on are resolved first. If the state still does not know them after a long
+// time, it never will: the disks that had them were lost, or lost acknowledged data. The write then
+// drops its dependencies.
 func (s *Space) sendUntilResolved(nodeCtx context.Context, p *outbox.PendingWrite) {
-	began := time.Now() // before the wait: else each of a chain would have its own minute
+	began := time.Now() // taken before the wait, or each write of a chain would wait its own minute
 	if !p.WaitForDependencies(nodeCtx) {
 		return
 	}
 	after, wait := p.DependsOn, minRetryDelay
 	for nodeCtx.Err() == nil {
-		if !s.sendWindow.acquire(nodeCtx) { // for one try: what cannot be sent keeps nothing else from it
+		if !s.sendWindow.acquire(nodeCtx) { // held for one attempt only, so that a stuck write does not block others
 			return
 		}
 		w := p.ForProposal(s.level(), s.isReplicaPartitioned())
@@ -175,11 +182,12 @@ func (s *Space) sendUntilResolved(nodeCtx context.Context, p *outbox.PendingWrit
 	}
 }
 
-// proposeWrite sends a write once: chunks first, then the write.
+// proposeWrite sends a write once: first its chunks, then the write itself.
 //
-// A power cut may bring a write back that an earlier run saw settled, and of which
-// all is garbage since: it is offered without its chunks, so that the state, which
-// remembers it, can say so. To a state that does not, it is nothing without them.
+// A power cut may bring back a write that an earlier run saw resolved, and whose chunks have since
+// been collected as garbage. Such a write is proposed without its chunks, so that the state, which
+// remembers it, can report that. A state that does not remember the write ignores it without the
+// chunks.
 func (s *Space) proposeWrite(ctx context.Context, w catalog.Write) (entry.Result, error) {
 	if s.circle.isSpacePurged(s.id) {
 		return entry.Result{Write: catalog.Outcome{Status: catalog.NotFound}}, nil
@@ -200,11 +208,11 @@ func (s *Space) proposeWrite(ctx context.Context, w catalog.Write) (entry.Result
 	return s.proposer.proposeAndWait(ctx, s.id, entry.WriteKey(w.ID), entry.Entry{Kind: entry.KindWrite, Body: body, ChunkHolders: holders})
 }
 
-// finishWrite forgets a write whose outcome raft decided. The log here, or a majority
-// elsewhere, holds it durably.
+// finishWrite forgets a write whose outcome Raft has committed. The local log, or a majority of the
+// other boxes, stores it durably.
 //
-// Invariant: before anybody is answered, the write is in the state here, or in the
-// log here, or in the journal: a crash does not hide it from readers at this box.
+// Invariant: before any caller gets an answer, the write is in the local state, the local log or
+// the journal. A crash therefore cannot hide it from readers on this box.
 func (s *Space) finishWrite(nodeCtx context.Context, p *outbox.PendingWrite, res entry.Result) {
 	rep := s.localReplica()
 	lags := rep != nil && (rep.AppliedIndex() < res.Write.Index || res.Write.Index > 0 && s.localStateLacks(p.ID))
@@ -214,7 +222,7 @@ func (s *Space) finishWrite(nodeCtx context.Context, p *outbox.PendingWrite, res
 			s.log.Warn("journal", "shard", s.id, "err", err)
 		}
 	}
-	if rep == nil { // first: a reader that misses the write in the outbox finds it here
+	if rep == nil { // do this first, so that a reader who misses the write in the outbox finds it here
 		s.mu.Lock()
 		s.seenIndex = max(s.seenIndex, res.Write.Index)
 		s.recentWrites = append(s.recentWrites[max(0, len(s.recentWrites)-maxRecentWrites+1):], p.Write)
@@ -225,9 +233,9 @@ func (s *Space) finishWrite(nodeCtx context.Context, p *outbox.PendingWrite, res
 	s.notifyChanged()
 	switch {
 	case !lags || !s.waitForLocalApply(nodeCtx, res.Write.Index):
-	case s.currentEra() != era || s.localStateLacks(p.ID): // who decided it may be lost, before anybody here had it
+	case s.currentEra() != era || s.localStateLacks(p.ID): // the boxes that committed it may have been lost before this box got it
 		sleepCtx(nodeCtx, minRetryDelay)
-		if again := p.Requeue(); again != nil { // by its ID it counts once wherever it is known
+		if again := p.Requeue(); again != nil { // its ID makes it take effect only once wherever it is already known
 			s.startSending(again)
 		}
 	default:
@@ -238,10 +246,10 @@ func (s *Space) finishWrite(nodeCtx context.Context, p *outbox.PendingWrite, res
 	}
 }
 
-// localStateLacks reports whether there is a state here that has not decided a write.
+// localStateLacks reports whether there is a local state and it has no outcome for the write.
 func (s *Space) localStateLacks(id catalog.WriteID) (lacks bool) {
 	if rep := s.localReplica(); rep != nil {
-		_ = rep.State.View(func(r kv.Reader) error { // one that cannot be read is as good as none
+		_ = rep.State.View(func(r kv.Reader) error { // an unreadable state is treated like no state
 			lacks = !catalog.View{Reader: r}.IsCommitted(id)
 			return nil
 		})
@@ -249,10 +257,11 @@ func (s *Space) localStateLacks(id catalog.WriteID) (lacks bool) {
 	return lacks
 }
 
-// uncommittedBytes returns those of the writes of this box that a state here lacks, with one look at that: hundreds may wait.
+// uncommittedBytes returns the total size of this box's writes that the local state lacks. It uses
+// a single read transaction, because hundreds of writes may be pending.
 func (s *Space) uncommittedBytes() (bytes int64) {
 	if rep, ps := s.localReplica(), s.outbox.PendingWrites(); rep != nil {
-		_ = rep.State.View(func(r kv.Reader) error { // one that cannot be read is as good as none
+		_ = rep.State.View(func(r kv.Reader) error { // an unreadable state is treated like no state
 			for _, p := range ps {
 				if p.Op.Content != nil && !(catalog.View{Reader: r}).IsCommitted(p.ID) {
 					bytes += p.Op.Content.Size
@@ -264,9 +273,9 @@ func (s *Space) uncommittedBytes() (bytes int64) {
 	return bytes
 }
 
-// waitForLocalApply waits until the state here has an index, in this replica or one that
-// takes its place, or has been waited for long, or there is none any more; then readers ask others. False when
-// the Node ends first.
+// waitForLocalApply waits until the local state has applied an index, in this replica or in its
+// successor. It also stops waiting after a long time, or when there is no local replica any more,
+// in which case readers ask other boxes. It returns false if the Node stops first.
 func (s *Space) waitForLocalApply(nodeCtx context.Context, index uint64) bool {
 	for nodeCtx.Err() == nil {
 		rep := s.replicas.get(s.id)
@@ -278,18 +287,19 @@ func (s *Space) waitForLocalApply(nodeCtx context.Context, index uint64) bool {
 		}
 		waitCtx, cancel := context.WithTimeout(nodeCtx, proposeTimeout)
 		err := rep.waitForIndex(waitCtx, index)
-		if cancel(); err == nil || errors.Is(waitCtx.Err(), context.DeadlineExceeded) && s.localReplica() == rep { // the index may be a branch's
+		if cancel(); err == nil || errors.Is(waitCtx.Err(), context.DeadlineExceeded) && s.localReplica() == rep { // the index may belong to a branch
 			return true
 		}
 		if s.replicas.get(s.id) != rep {
 			continue
 		}
-		sleepCtx(nodeCtx, maxRetryDelay) // it stopped, and is healed
+		sleepCtx(nodeCtx, maxRetryDelay) // the replica has stopped and is being repaired
 	}
 	return false
 }
 
-// currentEra returns the era in which the state here is, without one that of which the circle knows.
+// currentEra returns the era of the local state. Without a local state, it returns the era in the
+// circle state.
 func (s *Space) currentEra() uint64 {
 	if rep := s.replicas.get(s.id); rep != nil && rep.AppliedIndex() > 0 {
 		return rep.Members().Era
@@ -297,7 +307,8 @@ func (s *Space) currentEra() uint64 {
 	return s.circle.placedEra(s.id)
 }
 
-// proposeRecoveredWrites offers writes that nobody here has seen or waits for, as far as their bytes are here.
+// proposeRecoveredWrites proposes writes that no local caller has seen or is waiting for, provided
+// that their content is stored locally.
 func (s *Space) proposeRecoveredWrites(ws []catalog.Write) {
 	ws = slices.DeleteFunc(ws, func(w catalog.Write) bool { return !s.contents.hasContent(w.Op.Content) })
 	s.startSending(s.outbox.AddRecoveredWrites(ws, false)...)

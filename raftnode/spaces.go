@@ -11,8 +11,9 @@ import (
 	"redhen/raftnode/replica/outbox"
 )
 
-// spaceRegistry is every Space that anybody has asked this box for. It alone needs a part above it: an upload may
-// need room, and making room writes.
+// spaceRegistry holds every [Space] that has been requested on this box. It is the only component
+// that needs a higher-level one: an upload may need space to be reclaimed, and reclaiming space
+// writes to spaces.
 type spaceRegistry struct {
 	*nodeCore
 	loop      *raftLoop
@@ -22,9 +23,9 @@ type spaceRegistry struct {
 
 	outboxConfig      outbox.Config
 	uploads           uploadRegistry
-	nameIndexRequests chan ident.ShardID // for runNameIndexer
+	nameIndexRequests chan ident.ShardID // requests for runNameIndexer
 
-	mu     sync.Mutex // guards what follows
+	mu     sync.Mutex // guards the fields below
 	byID   map[ident.ShardID]*Space
 	closed bool
 }
@@ -37,7 +38,7 @@ func newSpaceRegistry(b *nodeCore, l *raftLoop, s *entryProposer, d *eventLogger
 	}
 }
 
-// Space is Node.Space.
+// Space implements [Node.Space].
 func (ss *spaceRegistry) Space(id ident.ShardID) *Space {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
@@ -57,14 +58,14 @@ func (ss *spaceRegistry) Space(id ident.ShardID) *Space {
 	return s
 }
 
-// all returns those that anybody has asked for.
+// all returns the spaces that have been requested so far.
 func (ss *spaceRegistry) all() map[ident.ShardID]*Space {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	return maps.Clone(ss.byID)
 }
 
-// openJournals finds the journals on disk.
+// openJournals loads the journals on disk.
 func (ss *spaceRegistry) openJournals() error {
 	quarantined, err := outbox.LoadJournals(ss.outboxConfig, ss.recovery.Outbox)
 	for _, j := range quarantined {
@@ -75,10 +76,10 @@ func (ss *spaceRegistry) openJournals() error {
 	return err
 }
 
-// adoptLogTails takes up what this box wrote and has in its log, applied or not before
-// it went down: somebody may have been told that it is kept, and raft, which alone
-// knows how much of its log is committed, has yet to find a leader. It is offered
-// again like what stands in a journal, and its ID makes that harmless.
+// adoptLogTails adopts this box's own writes from the ends of its logs, whether or not they were
+// applied before the box went down. A client may have been told that such a write is durable. Only
+// Raft knows how much of its log is committed, and it has yet to find a leader. The writes are
+// proposed again like those in a journal, and their IDs make that harmless.
 func (ss *spaceRegistry) adoptLogTails() error {
 	for shard, rep := range ss.replicas.all() {
 		if shard == ident.CircleShard || rep.failure() != nil {
@@ -88,24 +89,24 @@ func (ss *spaceRegistry) adoptLogTails() error {
 		if err != nil {
 			return fmt.Errorf("log of space %s: %w", shard, err)
 		}
-		rep.unappliedLogWrites() // readers saw what was applied and is not in the state's file yet: it stays in sight
+		rep.unappliedLogWrites() // readers saw entries that were applied but not flushed; keep them visible
 		ss.Space(shard).outbox.AddRecoveredWrites(ws, true)
 	}
 	return nil
 }
 
-// resumePendingWrites sends what earlier runs accepted.
+// resumePendingWrites starts sending the writes that earlier runs accepted.
 func (ss *spaceRegistry) resumePendingWrites() {
 	for _, s := range ss.all() {
 		for _, p := range s.outbox.PendingWrites() {
-			if !s.outbox.IsCurrentIncarnation(p.ID.Incarnation) { // of this run, somebody sends it already
+			if !s.outbox.IsCurrentIncarnation(p.ID.Incarnation) { // the writes of this run are already being sent
 				s.startSending(p)
 			}
 		}
 	}
 }
 
-// deleteQuarantined removes a file that was kept aside.
+// deleteQuarantined deletes a quarantined file.
 func (ss *spaceRegistry) deleteQuarantined(d QuarantinedJournal) (err error) {
 	if d.inShardsDir {
 		err = atomicfile.Remove(ss.replicaDir.Path(d.File))
@@ -118,7 +119,7 @@ func (ss *spaceRegistry) deleteQuarantined(d QuarantinedJournal) (err error) {
 	return err
 }
 
-// close has all accept no more, also those that are asked for later.
+// close makes all spaces reject further writes, including spaces that are requested later.
 func (ss *spaceRegistry) close() {
 	ss.mu.Lock()
 	ss.closed = true

@@ -13,11 +13,12 @@ import (
 )
 
 const (
-	nameIndexMinFreeBytes   = 64 << 20 // bytes that must be free for one
-	nameIndexBytesPerSecond = 1000     // bytes a second that a space's may cost the card: 86 MB on a day of searching and writing
+	nameIndexMinFreeBytes   = 64 << 20 // free disk space required to write a name index
+	nameIndexBytesPerSecond = 1000     // write budget of one space's index: 86 MB on a day of searching and writing
 )
 
-// queryOrSearch is look with the sieve for a search. One that had to read much asks for a new file.
+// queryOrSearch is like [queryCatalog], but also answers searches, using the name index. A search
+// that had to scan many names requests a new index.
 func (s *Space) queryOrSearch(v catalog.View, q readRequest, now catalog.Clock) (readReply, error) {
 	if q.Kind != readSearch {
 		return queryCatalog(v, q, now)
@@ -29,7 +30,8 @@ func (s *Space) queryOrSearch(v catalog.View, q readRequest, now catalog.Clock) 
 	return readReply{Found: found}, nil
 }
 
-// requestNameIndex never waits: if it is not heard, the next search asks again.
+// requestNameIndex requests a new name index. It never blocks. If the request is dropped, the next
+// search repeats it.
 func (ss *spaceRegistry) requestNameIndex(shard ident.ShardID) {
 	select {
 	case ss.nameIndexRequests <- shard:
@@ -37,7 +39,8 @@ func (ss *spaceRegistry) requestNameIndex(shard ident.ShardID) {
 	}
 }
 
-// runNameIndexer writes the files that searches ask for, one at a time. A space in which nobody searches has none.
+// runNameIndexer writes the name indexes that searches request, one at a time. A space that is
+// never searched has no index.
 func (ss *spaceRegistry) runNameIndexer(ctx context.Context) {
 	notBefore := map[ident.ShardID]time.Time{}
 	for {
@@ -68,7 +71,8 @@ func (ss *spaceRegistry) writeNameIndex(shard ident.ShardID) (written int64) {
 	return written
 }
 
-// removeNameIndex is for a replica that ends and has no successor, once its state is closed: then no file is being written.
+// removeNameIndex deletes the name index of a replica that ends without a successor. It must be
+// called after the state is closed, when no index is being written.
 func (r *replica) removeNameIndex() error {
 	return atomicfile.Remove(r.replicaDir.ShardPath(r.Shard, statedir.SuffixNameIndex))
 }

@@ -12,7 +12,9 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// Rule: a small space has no file of names; one that has shows what waits and what came since, and spares the card.
+// TestSearch_BuildsNameIndexForLargeSpace checks that a small space gets no name index file. In a
+// space that has one, a search must also find uncommitted writes and newer entries. The file must
+// not be rewritten for every change, to spare the SD card.
 func TestSearch_BuildsNameIndexForLargeSpace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, rep := newSpaceWithPendingWrites(t, 0)

@@ -10,9 +10,10 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// runCatalogTidy has the spaces that this box leads do what nobody's write asks for: switch to the
-// circle's level, convert their names, let their time pass, and purge. They take turns, a step
-// each, and people's writes come between the steps.
+// runCatalogTidy performs the catalog housekeeping that no user write triggers, in the spaces that
+// this box leads: upgrading to the circle's format level, converting names, advancing the catalog's
+// time, and purging. The spaces take turns, one step each, and users' writes are interleaved with
+// the steps.
 func (ss *spaceRegistry) runCatalogTidy(ctx context.Context) {
 	last := map[ident.ShardID]catalog.WriteID{}
 	ss.activity.poll(ctx, tidyInterval, func() bool {
@@ -22,7 +23,8 @@ func (ss *spaceRegistry) runCatalogTidy(ctx context.Context) {
 	})
 }
 
-// hasPendingTidy reports whether a space waits for a step that this box cannot take now.
+// hasPendingTidy reports whether a space that this box leads is waiting for a step that cannot be
+// taken now.
 func (ss *spaceRegistry) hasPendingTidy() bool {
 	for shard, rep := range ss.replicas.all() {
 		if shard != ident.CircleShard && rep.isLeader() && rep.needsTidy() {
@@ -32,7 +34,7 @@ func (ss *spaceRegistry) hasPendingTidy() bool {
 	return false
 }
 
-// tidyAll takes one step in each space that waits for it, and reports whether any was taken.
+// tidyAll takes one step in each space that needs one, and reports whether it took any.
 func (ss *spaceRegistry) tidyAll(ctx context.Context, last map[ident.ShardID]catalog.WriteID) (stepped bool) {
 	reps := ss.replicas.all()
 	delete(reps, ident.CircleShard)
@@ -48,7 +50,7 @@ func (ss *spaceRegistry) tidyAll(ctx context.Context, last map[ident.ShardID]cat
 		last[shard] = id
 		if err := ss.proposeTidy(ctx, shard, id); err != nil {
 			ss.log.Debug("tidy", "shard", shard, "err", err)
-			delete(last, shard) // no floor passes a write that was not decided
+			delete(last, shard) // use a new incarnation, so that no floor passes an uncommitted write
 		} else {
 			stepped = true
 		}
@@ -56,7 +58,8 @@ func (ss *spaceRegistry) tidyAll(ctx context.Context, last map[ident.ShardID]cat
 	return stepped && ctx.Err() == nil
 }
 
-// proposeTidy has one step decided. No journal keeps it: whoever leads next sees what is left.
+// proposeTidy commits one housekeeping step. The step is not journaled, because the next leader
+// sees what remains to be done.
 func (ss *spaceRegistry) proposeTidy(ctx context.Context, shard ident.ShardID, id catalog.WriteID) error {
 	w := catalog.Write{ID: id, DedupFloor: id.Seq, Time: max(ss.now().UnixMilli(), 0), Op: catalog.Op{Kind: catalog.Cleanup}}
 	body, err := catalog.EncodeWrite(w.ForLevel(catalog.Level))

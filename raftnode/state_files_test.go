@@ -18,7 +18,8 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// overwriteStateFiles gives files beside the states another content, and leaves them no spare.
+// overwriteStateFiles replaces the content of the matching files in a box's shards directory, and
+// leaves them without a backup copy.
 func overwriteStateFiles(t *testing.T, b *raftnodetest.Box, pattern string, content []byte) {
 	t.Helper()
 	files, _ := filepath.Glob(filepath.Join(b.Dir(), statedir.ShardsDir, pattern))
@@ -36,7 +37,8 @@ func mustStart(t *testing.T, b *raftnodetest.Box) {
 	}
 }
 
-// powerCutStride is the distance between the steps after which the power goes.
+// powerCutStride returns the number of steps between two tested power cuts. The long test tier
+// tries every step.
 func powerCutStride() int {
 	if !testtier.Long {
 		return 4
@@ -44,7 +46,9 @@ func powerCutStride() int {
 	return 1
 }
 
-// The power cut in a takeover takes its note along: it is finished if the state has it, and else can be asked for again.
+// TestTakeover_SurvivesLossOfEraFile has a power cut during a takeover also destroy the era file.
+// The takeover must complete if the state already contains it. Otherwise the keeper must be able to
+// request it again.
 func TestTakeover_SurvivesLossOfEraFile(t *testing.T) {
 	for steps, totalSteps := 0, 1; steps < totalSteps; steps += powerCutStride() {
 		t.Run(fmt.Sprint(steps), func(t *testing.T) {
@@ -75,7 +79,8 @@ func TestTakeover_SurvivesLossOfEraFile(t *testing.T) {
 	}
 }
 
-// The power cut while a box gives way takes the note along, or what it had fetched: it starts, and gives way again.
+// TestMerge_SurvivesCorruptMergeFiles has a power cut during a merge also destroy either the file
+// that records the merge or the fetched peer states. The box must start and be able to merge again.
 func TestMerge_SurvivesCorruptMergeFiles(t *testing.T) {
 	for steps, totalSteps := 0, 1; steps < totalSteps; steps += powerCutStride() {
 		t.Run(fmt.Sprint(steps), func(t *testing.T) {

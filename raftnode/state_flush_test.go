@@ -8,9 +8,10 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// Rule: the card is spared the flushes of a state as long as other houses have its entries, and no longer.
+// TestStateFlush_DeferredWhilePeersHaveEntries checks that a box defers flushing a state, to spare
+// its SD card, only as long as other houses have the state's entries.
 func TestStateFlush_DeferredWhilePeersHaveEntries(t *testing.T) {
-	const backupUpdateWait = 35 * time.Second // a second copy that is still due flushes the state, too
+	const backupUpdateWait = 35 * time.Second // a pending update of the backup copy also flushes the state
 	for houses, wantDeferred := range map[int]bool{1: false, 2: true} {
 		withCorruptionFixture(t, raftnodetest.Config{}, houses, func(r *corruptionFixture) {
 			lags := func(after time.Duration) bool {
@@ -21,7 +22,7 @@ func TestStateFlush_DeferredWhilePeersHaveEntries(t *testing.T) {
 				return written < applied
 			}
 			time.Sleep(backupUpdateWait)
-			r.putNextNote() // the rest begins with this at the latest
+			r.putNextNote() // the deferral starts with this write at the latest
 			time.Sleep(backupUpdateWait)
 			if r.putNextNote(); lags(time.Minute) != wantDeferred {
 				r.Fatalf("%d houses: the state rests: %v", houses, !wantDeferred)

@@ -13,17 +13,21 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// stateTransfer gives other boxes the states here, and fetches theirs: a peer copy is compared with the own state, or takes its place.
+// stateTransfer serves the local states to other boxes and fetches theirs. A fetched state is
+// compared with the local one, or replaces it.
 type stateTransfer struct {
 	*nodeCore
 }
 
-// serviceState is the service by which a box asks another for a shard's state.
+// serviceState is the RPC service through which a box requests a shard's state from another box.
 const serviceState = "redhen/state/1"
 
-// stateRequest asks for the state of a shard that has applied at least an index;
-// with Placement alone, for where its replicas should be; with Log, for where the log
-// of the replica there ends; with Left, from level 2 on, for what is left where there is no state either.
+// stateRequest requests a copy of a shard's state that has applied at least MinIndex. The flags
+// request something else instead:
+//   - WantPlacement requests the placement of the shard.
+//   - WantLogEnd requests the position at which the log of the remote replica ends.
+//   - WantRemnants requests the files that remain on a box that has no usable state either. It
+//     needs format level 2.
 type stateRequest struct {
 	Shard         ident.ShardID `cbor:"1,keyasint"`
 	MinIndex      uint64        `cbor:"2,keyasint,omitempty"`
@@ -32,7 +36,8 @@ type stateRequest struct {
 	WantRemnants  bool          `cbor:"5,keyasint,omitempty"`
 }
 
-// stateReply offers a copy of the state as a file, or tells the placement.
+// stateReply answers a [stateRequest]. It offers a copy of the state as a file, or carries whatever
+// else was requested.
 type stateReply struct {
 	Available bool                  `cbor:"1,keyasint,omitempty"`
 	Snapshot  snapshotRef           `cbor:"2,keyasint"`
@@ -40,7 +45,7 @@ type stateReply struct {
 	Placement circlestate.Placement `cbor:"4,keyasint"`
 	LogEnd    entry.Position        `cbor:"5,keyasint"`
 	Remnants  []snapshotRef         `cbor:"6,keyasint,omitempty"`
-	BranchEnd entry.Position        `cbor:"7,keyasint,omitzero"` // with Log, from level 2 on: how far a branch there goes, or went
+	BranchEnd entry.Position        `cbor:"7,keyasint,omitzero"` // with WantLogEnd, from level 2: where a current or former branch on that box ends
 }
 
 func (c *stateTransfer) serve(ctx context.Context, from ident.BoxID, q stateRequest) (r stateReply, _ error) {
@@ -68,8 +73,9 @@ func (c *stateTransfer) serve(ctx context.Context, from ident.BoxID, q stateRequ
 	return r, nil
 }
 
-// offerState offers a copy of the state that has at least an index: the last one
-// when it is fresh, for somebody may be in the middle of it. By the applier.
+// offerState offers a copy of the state that has applied at least the given index. It reuses the
+// last copy while that is fresh, because another box may be in the middle of fetching it. It runs
+// on the applier.
 func (r *replica) offerState(minIndex uint64) stateReply {
 	fresh := func() (stateReply, bool) {
 		r.mu.Lock()
@@ -88,7 +94,8 @@ func (r *replica) offerState(minIndex uint64) stateReply {
 	return reply
 }
 
-// requestLogEnd asks a box where its log ends. It has none while it is lost, or behind its count.
+// requestLogEnd asks a box where its log of a shard ends. The reply is not marked as available
+// while that log is lost or behind its commit watermark.
 func (c *stateTransfer) requestLogEnd(ctx context.Context, box ident.BoxID, shard ident.ShardID) (r stateReply, err error) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
@@ -96,7 +103,8 @@ func (c *stateTransfer) requestLogEnd(ctx context.Context, box ident.BoxID, shar
 	return r, err
 }
 
-// requestPlacement asks the others: what this box knows may be old.
+// requestPlacement asks the other boxes for a shard's placement and returns the newest one, because
+// the local one may be stale.
 func (c *stateTransfer) requestPlacement(ctx context.Context, shard ident.ShardID) (circlestate.Placement, error) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
@@ -114,8 +122,8 @@ func (c *stateTransfer) requestPlacement(ctx context.Context, shard ident.ShardI
 	return best, nil
 }
 
-// fetchPeerState brings a copy of a shard's state from one of the boxes; of the circle's, one
-// that counts this box under a number.
+// fetchPeerState downloads a copy of a shard's state from one of the boxes. For the circle shard, a
+// nonzero wantID requires a state that places this box with that replica ID.
 func (c *stateTransfer) fetchPeerState(ctx context.Context, shard ident.ShardID, boxes []ident.BoxID, wantID ident.ReplicaID) error {
 	last := errors.New("nobody has it")
 	for _, box := range c.peers.SortByRTT(boxes) {
@@ -135,7 +143,7 @@ func (c *stateTransfer) fetchFromBox(ctx context.Context, shard ident.ShardID, b
 	ctx, cancel := context.WithTimeout(ctx, peer.CallTimeout)
 	defer cancel()
 	minIndex := uint64(1)
-	if wantID != 0 { // an older copy may be on offer
+	if wantID != 0 { // the box may still be offering an older copy
 		var r stateReply
 		if err := c.rpc.Call(ctx, box, serviceState, stateRequest{Shard: shard, WantPlacement: true}, &r); err != nil {
 			return err
@@ -149,7 +157,8 @@ func (c *stateTransfer) fetchFromBox(ctx context.Context, shard ident.ShardID, b
 	return err
 }
 
-// fetchToFile brings a state from one box, for as long as ctx allows, and returns its index.
+// fetchToFile downloads a state from one box to path and returns the state's applied index. Only
+// ctx limits the duration of the download.
 func (c *stateTransfer) fetchToFile(ctx context.Context, box ident.BoxID, q stateRequest, path string) (uint64, error) {
 	var r stateReply
 	callCtx, cancel := context.WithTimeout(ctx, peer.CallTimeout)
@@ -163,9 +172,9 @@ func (c *stateTransfer) fetchToFile(ctx context.Context, box ident.BoxID, q stat
 	return r.Index, c.chunkSync.FetchFile(ctx, box, r.Snapshot.Name, path, r.Snapshot.Size, r.Snapshot.Hash)
 }
 
-// fetchForMerge brings the states of those who go on: the circle's, which must count this
-// box, and those of the spaces that both have, to compare with. A space that is not to
-// be had now is compared later.
+// fetchForMerge downloads the states of the side that continues after a merge. It fetches their
+// circle state, which must include this box, and for comparison the states of the spaces that both
+// sides have. A space that is not available now is compared later.
 func (c *stateTransfer) fetchForMerge(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
 	if err := c.fetchPeerState(ctx, ident.CircleShard, boxes, id); err != nil {
 		return err

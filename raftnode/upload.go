@@ -19,26 +19,30 @@ import (
 )
 
 const (
-	// reclaimStepBytes is how many bytes of room are made ahead for an upload of known length: it may
-	// break off, or its next chunks may be here already.
+	// reclaimStepBytes is how many bytes are reclaimed ahead for an upload of known length.
+	// Reclaiming proceeds in steps because the upload may be aborted, or its next chunks may
+	// already be stored.
 	reclaimStepBytes = 64 << 20
-	// abandonedUploadTimeout is how long a content waits for its Write when its caller has gone.
+	// abandonedUploadTimeout is how long an uploaded content waits for its Write after its caller
+	// has gone.
 	abandonedUploadTimeout = time.Minute
 )
 
-// Upload is UploadFor of nobody: no removed file goes for it.
+// Upload is like [Space.UploadFor] without an author. No file is purged from the trash for it.
 func (s *Space) Upload(ctx context.Context, r io.Reader) (manifest.Content, error) {
 	return s.UploadFor(ctx, "", r, 0)
 }
 
-// UploadFor stores what r gives as chunks here, and begins to bring them to the
-// houses that vote. Memory is bounded, whatever the size. The content waits for
-// a Write as long as ctx lasts, but no longer than garbage does.
+// UploadFor stores the data from r as local chunks, and starts sending them to the houses that
+// vote. Memory use is bounded, whatever the size. The content is kept for a subsequent
+// [Space.Write] for as long as ctx lasts, but no longer than the grace period of garbage
+// collection. size is the expected number of bytes, or zero or less if that is unknown.
 //
-// What has no room here goes to the other voters, if a majority has room. Else
-// garbage goes, and then what the author has removed; none of that when size,
-// the bytes that are expected (zero or less: not known), cannot fit anyway. Then it is chunk.ErrDiskFull,
-// with ErrOutdatedBox, ErrCannotReclaimNow or ErrReclaimedTooLittle where they hold. Past the room of the space's owner it is a QuotaExceededError.
+// Data that does not fit on this box goes to the other voters, if a majority of them has free
+// space. Otherwise garbage is removed, and then the author's trash is purged. Neither happens if
+// size cannot fit anyway. The error is then [chunk.ErrDiskFull], together with [ErrOutdatedBox],
+// [ErrCannotReclaimNow] or [ErrReclaimedTooLittle] where they apply. An upload that exceeds the
+// quota of the space's owner fails with a [QuotaExceededError].
 func (s *Space) UploadFor(ctx context.Context, author ident.AccountID, r io.Reader, size int64) (manifest.Content, error) {
 	u := &upload{space: s, forwarder: chunkForwarder{space: s}, author: author, expectedSize: size, body: r, prePusher: &prePusher{space: s}, putSlots: semaphore.NewWeighted(manifest.MaxChunksInFlight)}
 	defer u.prePusher.finish()
@@ -54,7 +58,7 @@ func (s *Space) UploadFor(ctx context.Context, author ident.AccountID, r io.Read
 	} else {
 		s.uploads.holdUntilWritten(ctx, u, c, cmp.Or(s.cfg.GCGracePeriod, gc.DefaultGracePeriod))
 	}
-	if errors.Is(err, chunk.ErrDiskFull) && u.storedBytes.Load() > 0 || forwarded && (err != nil || u.readFailed) { // it has filled disks
+	if errors.Is(err, chunk.ErrDiskFull) && u.storedBytes.Load() > 0 || forwarded && (err != nil || u.readFailed) { // the failed upload has filled disks
 		s.reclaimer.requestReclaim()
 		s.clearGarbageOnVoters()
 	}
@@ -67,32 +71,32 @@ func (s *Space) UploadFor(ctx context.Context, author ident.AccountID, r io.Read
 	return c, nil
 }
 
-// upload is one that runs, or whose content waits for its name.
+// upload is an upload that is running, or whose content is waiting for the write that names it.
 type upload struct {
 	space        *Space
 	author       ident.AccountID
 	expectedSize int64
 	body         io.Reader
-	readFailed   bool // the body did
+	readFailed   bool // reading the body failed
 	prePusher    *prePusher
 	forwarder    chunkForwarder
 
-	putSlots       *semaphore.Weighted // one for each chunk that is being stored, all while room is made
-	storedBytes    atomic.Int64        // bytes that are here
-	receivedBytes  atomic.Int64        // bytes of the body
-	reservedBytes  atomic.Int64        // bytes of its owner's allowance
-	requestedBytes int64               // bytes of room that it has asked for; guarded by puts
-	purgedTrash    bool                // removed files did for it; guarded by puts
-	reclaimErr     error               // why it gets no more; guarded by puts
+	putSlots       *semaphore.Weighted // one unit per chunk being stored; all units while space is reclaimed
+	storedBytes    atomic.Int64        // bytes stored locally
+	receivedBytes  atomic.Int64        // bytes read from the body
+	reservedBytes  atomic.Int64        // bytes reserved from the owner's quota
+	requestedBytes int64               // bytes of space requested so far; guarded by putSlots
+	purgedTrash    bool                // files were purged from the trash for this upload; guarded by putSlots
+	reclaimErr     error               // why no more space can be reclaimed; guarded by putSlots
 
-	// Guarded by uploads.mu.
+	// The following fields are guarded by uploadRegistry.mu.
 	chunks     []chunk.Hash
-	owner      ident.AccountID   // once it has a claim
-	content    *manifest.Content // nil while it runs
-	stopTimers func()            // of what ends its waiting
+	owner      ident.AccountID   // set once the upload has reserved quota
+	content    *manifest.Content // nil while the upload is running
+	stopTimers func()            // stops the timers that end the wait for a write
 }
 
-// storeBody stores the body.
+// storeBody stores the body as chunks and returns its content.
 func (u *upload) storeBody(ctx context.Context) (c manifest.Content, err error) {
 	if err := u.reserveQuota(u.expectedSize); err != nil {
 		return c, err
@@ -107,7 +111,7 @@ func (u *upload) storeBody(ctx context.Context) (c manifest.Content, err error) 
 	return c, u.storeWithReclaim(ctx, c.Size, func() error { return u.space.quotas.remaining(u.space.id).CheckFits(0) }, func() bool { return u.space.acceptsSmallFile(ctx, c.Size) })
 }
 
-// Read reads the body.
+// Read reads from the body, and records the byte count and any failure.
 func (u *upload) Read(b []byte) (int, error) {
 	n, err := u.body.Read(b)
 	u.receivedBytes.Add(int64(n))
@@ -124,26 +128,27 @@ func (u *upload) putChunk(ctx context.Context, b []byte) (h chunk.Hash, err erro
 			return err
 		}
 		u.space.uploads.pinChunk(u, h)
-		if !u.space.cfg.Chunks.Has(h) { // cleared away before it was pinned
+		if !u.space.cfg.Chunks.Has(h) { // collected as garbage before it was pinned
 			if err := u.space.quotas.storeChunk(u.space.id, h, b); err != nil {
 				return err
 			}
 		}
 		u.storedBytes.Add(int64(len(b)))
-		if len(b) == chunk.MaxSize && u.receivedBytes.Load() != u.expectedSize { // else all is here, and goes with its write
+		if len(b) == chunk.MaxSize && u.receivedBytes.Load() != u.expectedSize { // otherwise the upload is complete, and the chunk is sent with its write
 			u.prePusher.add(h)
 		}
 		return nil
 	}, func() bool {
 		h = chunk.Sum(b)
-		u.space.uploads.pinChunk(u, h) // first: the others keep what this box says that it relies on
+		u.space.uploads.pinChunk(u, h) // pin first: the other boxes keep only what this box reports as in flight
 		return u.forwarder.forward(ctx, h, b, max(int64(len(b)), u.expectedSize-u.storedBytes.Load()))
 	})
 	return h, err
 }
 
-// finishForwarded ends an upload of which chunks went past this box: a majority gets the others, too.
-// Where that cannot be any more, all must find room here.
+// finishForwarded completes an upload of which some chunks were forwarded past this box, by sending
+// the remaining chunks to a majority as well. If that is no longer possible, all chunks must be
+// stored locally.
 func (u *upload) finishForwarded(ctx context.Context, c manifest.Content) error {
 	s := u.space
 	u.prePusher.abort()
@@ -166,7 +171,8 @@ func (u *upload) finishForwarded(ctx context.Context, c manifest.Content) error 
 	return nil
 }
 
-// storeWithReclaim stores n bytes, and makes room for them when there is none, unless other houses take them.
+// storeWithReclaim stores n bytes by calling store. If the disk is full and elsewhere cannot pass
+// them to other houses, it reclaims space and tries again.
 func (u *upload) storeWithReclaim(ctx context.Context, n int64, store func() error, elsewhere func() bool) error {
 	if err := u.putSlots.Acquire(ctx, 1); err != nil {
 		return err
@@ -183,7 +189,7 @@ func (u *upload) storeWithReclaim(ctx context.Context, n int64, store func() err
 		return err
 	}
 	defer u.putSlots.Release(manifest.MaxChunksInFlight)
-	for try := 0; u.reclaimErr == nil; try++ { // other uploads may take the room
+	for try := 0; u.reclaimErr == nil; try++ { // other uploads may take the reclaimed space
 		if err = store(); !errors.Is(err, chunk.ErrDiskFull) || try == maxReclaimAttempts {
 			return err
 		}
@@ -197,8 +203,9 @@ func (u *upload) storeWithReclaim(ctx context.Context, n int64, store func() err
 	return u.reclaimErr
 }
 
-// nextReclaimGoal says how much room is asked for when n bytes find none. The steps grow by an eighth: each costs
-// a look at all that the box keeps. What went past the box has to fit, too.
+// nextReclaimGoal returns how much space to reclaim when n bytes do not fit. The steps grow by an
+// eighth, because each one costs a scan of everything that the box stores. The chunks that were
+// forwarded past this box must fit too.
 func (u *upload) nextReclaimGoal(n int64) reclaimGoal {
 	want := reclaimGoal{space: u.space.id, immediate: max(n, u.requestedBytes/8), total: n + u.forwarder.forwardedBytes()}
 	if rest := u.expectedSize - u.storedBytes.Load(); rest >= n {
@@ -208,7 +215,7 @@ func (u *upload) nextReclaimGoal(n int64) reclaimGoal {
 	return want
 }
 
-// uploadRegistry is the chunks that nothing but an upload names yet.
+// uploadRegistry tracks the chunks that only an upload refers to so far.
 type uploadRegistry struct {
 	mu     sync.Mutex
 	active map[*upload]bool
@@ -232,7 +239,7 @@ func (u *uploadRegistry) unregister(up *upload) {
 	delete(u.active, up)
 }
 
-// holdUntilWritten keeps an upload that is complete until it is named, or nobody will.
+// holdUntilWritten keeps a finished upload pinned until a write names its content, or none will.
 func (u *uploadRegistry) holdUntilWritten(ctx context.Context, up *upload, c manifest.Content, maxWait time.Duration) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -241,7 +248,8 @@ func (u *uploadRegistry) holdUntilWritten(ctx context.Context, up *upload, c man
 	up.content, up.body, up.stopTimers = &c, nil, func() { stop(); timer.Stop() }
 }
 
-// wasForwarded reports whether a content waits of which chunks are at other boxes alone.
+// wasForwarded reports whether c is a waiting content of which some chunks are stored only on other
+// boxes.
 func (u *uploadRegistry) wasForwarded(c *manifest.Content) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -253,7 +261,7 @@ func (u *uploadRegistry) wasForwarded(c *manifest.Content) bool {
 	return false
 }
 
-// markWritten ends the waiting of a content: a write has it now.
+// markWritten ends the wait of a content, because a write now refers to it.
 func (u *uploadRegistry) markWritten(c *manifest.Content) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -266,7 +274,8 @@ func (u *uploadRegistry) markWritten(c *manifest.Content) {
 	}
 }
 
-// forEachChunk tells the chunks of uploads that run, and if asked of those that wait for their names.
+// forEachChunk calls visit for the chunks of running uploads. If includeWaiting is set, it also
+// visits those of uploads that are waiting for their write.
 func (u *uploadRegistry) forEachChunk(includeWaiting bool, visit func(chunk.Hash)) {
 	u.mu.Lock()
 	defer u.mu.Unlock()

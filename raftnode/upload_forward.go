@@ -15,21 +15,24 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// serviceFreeSpace is the service, of level 2, by which a box says how many bytes it has room for.
-// It clears its garbage away first where they are fewer than it is asked for.
+// serviceFreeSpace is the RPC service, from format level 2 on, through which a box reports its free
+// space. If it has less than the request asks for, it removes its garbage first.
 const serviceFreeSpace = "redhen/free/1"
 
 const (
-	// assumedLevel1FreeBytes is the room that a box of level 1 is taken to have: it says only when it is full.
+	// assumedLevel1FreeBytes is the free space that a box at format level 1 is assumed to have.
+	// Such a box only reports when it is full.
 	assumedLevel1FreeBytes = 1 << 30
-	// Small files lie in log and state, and so take of a full box's reserve: smallFileReserveBytes bytes of it,
-	// and smallFileGraceBytes where something else has taken those. Each counts smallFileOverhead more than it has.
+	// Small files are stored in the log and the state, so on a full box they use up the disk's
+	// reserve. They may use smallFileReserveBytes of it, or smallFileGraceBytes if something else
+	// has taken that share. Each file counts as smallFileOverhead bytes more than its size.
 	smallFileReserveBytes = 32 << 20
 	smallFileGraceBytes   = 1 << 20
 	smallFileOverhead     = 1 << 10
 )
 
-// freeSpaceRequest asks for the room of a space; without one, for that of the disk.
+// freeSpaceRequest asks for the free space available to a space. Without a space, it asks for that
+// of the disk.
 type freeSpaceRequest struct {
 	Space     ident.ShardID `cbor:"1,keyasint,omitempty"`
 	WantBytes int64         `cbor:"2,keyasint,omitempty"`
@@ -40,12 +43,12 @@ func (rm *diskReclaimer) serveFreeSpace(ctx context.Context, _ ident.BoxID, call
 		return []int64{rm.cfg.Chunks.AvailableBytes()}, nil
 	}
 	if call.WantBytes > max(0, rm.quotas.remaining(call.Space).Bytes) {
-		_ = rm.clearGarbageFor(ctx, call.Space, call.WantBytes) // else there is what there is
+		_ = rm.clearGarbageFor(ctx, call.Space, call.WantBytes) // on error, report the space that there is
 	}
 	return []int64{max(0, rm.quotas.remaining(call.Space).Bytes)}, nil
 }
 
-// queryFreeSpace returns the room of those boxes that tell it.
+// queryFreeSpace returns the free space of those boxes that report it.
 func (rm *diskReclaimer) queryFreeSpace(ctx context.Context, boxes []ident.BoxID, call freeSpaceRequest) map[ident.BoxID]int64 {
 	timeout := statusTimeout
 	if call.WantBytes > 0 {
@@ -69,7 +72,7 @@ func (rm *diskReclaimer) queryFreeSpace(ctx context.Context, boxes []ident.BoxID
 	return free
 }
 
-// isVoterMajority reports whether boxes are a majority of the space's voters.
+// isVoterMajority reports whether the boxes are a majority of the space's voters.
 func (s *Space) isVoterMajority(boxes []ident.BoxID) bool {
 	m := s.membership()
 	var ids []ident.ReplicaID
@@ -79,7 +82,8 @@ func (s *Space) isVoterMajority(boxes []ident.BoxID) bool {
 	return len(ids) > 0 && m.IsMajority(ids)
 }
 
-// voterFreeSpace returns the room of the other voters in reach; of none where those are too few.
+// voterFreeSpace returns the free space of the other reachable voters. It returns nil if they are
+// not a majority.
 func (s *Space) voterFreeSpace(ctx context.Context, want int64) map[ident.BoxID]int64 {
 	boxes := slices.DeleteFunc(s.otherVoterBoxes(s.membership()), func(box ident.BoxID) bool { return !s.peers.MayBeOnline(box) })
 	if !s.isVoterMajority(boxes) {
@@ -94,7 +98,8 @@ func (s *Space) voterFreeSpace(ctx context.Context, want int64) map[ident.BoxID]
 	return free
 }
 
-// majorityWithFreeSpace returns the boxes that have room for size bytes, if they are enough.
+// majorityWithFreeSpace returns the boxes that have size bytes free, or nil if they are not a
+// majority.
 func (s *Space) majorityWithFreeSpace(size int64, free map[ident.BoxID]int64) []ident.BoxID {
 	boxes := slices.DeleteFunc(slices.Sorted(maps.Keys(free)), func(box ident.BoxID) bool { return free[box] < size })
 	if !s.isVoterMajority(boxes) {
@@ -103,12 +108,13 @@ func (s *Space) majorityWithFreeSpace(size int64, free map[ident.BoxID]int64) []
 	return boxes
 }
 
-// forwardingTargets returns other boxes that can keep size bytes without this one, nil when there are too few.
+// forwardingTargets returns other boxes that can store size bytes without this box, or nil if there
+// are too few.
 func (s *Space) forwardingTargets(ctx context.Context, size int64) []ident.BoxID {
 	return s.majorityWithFreeSpace(size, s.voterFreeSpace(ctx, size))
 }
 
-// RemoteFreeBytes returns how many bytes other houses can keep without this one.
+// RemoteFreeBytes returns how many bytes the other houses can store without this one.
 func (s *Space) RemoteFreeBytes(ctx context.Context) (maxFree int64) {
 	free := s.voterFreeSpace(ctx, 0)
 	for _, size := range free {
@@ -119,10 +125,10 @@ func (s *Space) RemoteFreeBytes(ctx context.Context) (maxFree int64) {
 	return maxFree
 }
 
-// CheckFits returns the error that UploadFor would end with for want of room, before a byte has come. Garbage
-// may go for the answer; no removed file does.
+// CheckFits returns the error with which [Space.UploadFor] would fail for lack of space, before any
+// data is received. It may remove garbage to find the answer, but it never purges the trash.
 func (s *Space) CheckFits(ctx context.Context, author ident.AccountID, size int64) error {
-	if err := s.checkQuota(author, size); err != nil || size <= chunk.MaxSize { // trying is no slower
+	if err := s.checkQuota(author, size); err != nil || size <= chunk.MaxSize { // for a single chunk, trying is no slower than checking
 		return err
 	}
 	full := s.quotas.remaining(s.id).CheckFits(size)
@@ -135,7 +141,8 @@ func (s *Space) CheckFits(ctx context.Context, author ident.AccountID, size int6
 	return nil
 }
 
-// hasContentOfSize reports whether the space has a content of just that size: the same bytes need no room again.
+// hasContentOfSize reports whether the space has a content of exactly that size. Uploading the same
+// bytes again needs no additional space.
 func (s *Space) hasContentOfSize(size int64) (has bool) {
 	rep := s.localReplica()
 	return rep != nil && rep.State.View(func(r kv.Reader) error {
@@ -148,7 +155,7 @@ func (s *Space) hasContentOfSize(size int64) (has bool) {
 	}) == nil && has
 }
 
-// acceptsSmallFile reports whether a small file is taken although the disk here is full.
+// acceptsSmallFile reports whether a small file is accepted although the local disk is full.
 func (s *Space) acceptsSmallFile(ctx context.Context, size int64) bool {
 	if s.forwardingTargets(ctx, size+smallFileOverhead) == nil {
 		return false
@@ -160,17 +167,18 @@ func (s *Space) acceptsSmallFile(ctx context.Context, size int64) bool {
 	return s.reclaimer.smallFileGraceUsed.Add(size+smallFileOverhead) <= smallFileGraceBytes
 }
 
-// chunkForwarder takes the chunks of an upload for which this box has no room to other houses.
+// chunkForwarder sends the chunks of an upload that do not fit on this box to other houses.
 type chunkForwarder struct {
 	space    *Space
 	initOnce sync.Once
 
-	mu      sync.Mutex    // guards what follows
-	targets []ident.BoxID // each of them has all of hs; nil once they are too few
+	mu      sync.Mutex    // guards the fields below
+	targets []ident.BoxID // each of these boxes has all of chunks; nil once they are too few
 	chunks  []chunk.Hash
 }
 
-// forward reports whether a chunk is on disk at enough other boxes. rest is how many bytes are yet to find room.
+// forward sends a chunk to the other boxes, and reports whether enough of them have it on disk.
+// rest is the number of bytes that still need space.
 func (p *chunkForwarder) forward(ctx context.Context, h chunk.Hash, b []byte, rest int64) bool {
 	p.initOnce.Do(func() { p.targets = p.space.forwardingTargets(ctx, rest) })
 	if ctx = chunksync.WithSpace(ctx, p.space.id); p.space.circle.isKeeperSpace(p.space.id) {
@@ -195,14 +203,14 @@ func (p *chunkForwarder) forward(ctx context.Context, h chunk.Hash, b []byte, re
 	return p.targets != nil
 }
 
-// forwardedBytes returns about how many went past.
+// forwardedBytes returns the approximate number of bytes that were forwarded.
 func (p *chunkForwarder) forwardedBytes() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return int64(len(p.chunks)) * chunk.MaxSize
 }
 
-// dropTarget goes on without a box.
+// dropTarget continues without the given box.
 func (p *chunkForwarder) dropTarget(box ident.BoxID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -211,7 +219,7 @@ func (p *chunkForwarder) dropTarget(box ident.BoxID) {
 	}
 }
 
-// clearGarbageOnVoters has the other voters clear away what an upload left there that did not fit.
+// clearGarbageOnVoters makes the other voters remove the chunks that a failed upload left on them.
 func (s *Space) clearGarbageOnVoters() {
 	s.spawn(func(nodeCtx context.Context) {
 		s.reclaimer.queryFreeSpace(nodeCtx, s.otherVoterBoxes(s.membership()), freeSpaceRequest{s.id, lowDiskSpaceBytes})

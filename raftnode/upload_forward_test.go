@@ -34,7 +34,8 @@ func TestUploadForwarding_FullBoxForwardsChunks(t *testing.T) {
 	})
 }
 
-// callbackReader is a reader of nothing, at which something happens.
+// callbackReader is an empty [io.Reader] that waits a second and calls the function when it is
+// read. Inside an [io.MultiReader], it runs code in the middle of an upload.
 type callbackReader func()
 
 func (m callbackReader) Read([]byte) (int, error) {
@@ -43,7 +44,7 @@ func (m callbackReader) Read([]byte) (int, error) {
 	return 0, io.EOF
 }
 
-// uploadTwoChunks two chunks at a.
+// uploadTwoChunks uploads two chunks at box a and calls between after the first.
 func (w freeSpaceFixture) uploadTwoChunks(between callbackReader) error {
 	r := io.MultiReader(bytes.NewReader(randomBytes(8, chunk.MaxSize)), between, bytes.NewReader(randomBytes(9, smallFileSize)))
 	_, err := w.ownerBox.Node.Space(w.space).UploadFor(w.ctx, w.ownerBox.Account, r, 0)
@@ -93,7 +94,7 @@ func TestUploadForwarding_NotAcknowledgedAsLocallyDurable(t *testing.T) {
 		if _, copies, err := w.ownerBox.Node.Space(w.space).Write(w.ctx, w.ownerBox.Account, op, 0); err == nil || copies != 0 {
 			w.Errorf("kept in %d houses, %v", copies, err)
 		}
-		w.ownerBox.SetFreeSpace(smallFileSize) // it waits for no house that may have burnt
+		w.ownerBox.SetFreeSpace(smallFileSize) // the write must not wait for a house that may have burned
 		time.Sleep(time.Minute)
 		mustGet(w.T, w.ctx, w.circle.Box("b"), w.space, "new", randomBytes(1, smallFileSize))
 	})

@@ -7,18 +7,19 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// prePushBatchSize is how many go in one push: so many may still be sent of a content that gets no name.
+// prePushBatchSize is the number of chunks in one push. That many may still be sent for a content
+// that is never written.
 const prePushBatchSize = 32
 
-// prePusher brings the chunks of an upload to a majority while the upload still
-// runs, so that little is left to send when its last byte has come. It is an
-// attempt: Space.spread makes sure of every chunk afterwards.
+// prePusher sends the chunks of an upload to a majority while the upload is still running, so that
+// little is left to send after its last byte. It is best effort: Space.replicateChunks checks every
+// chunk afterwards.
 type prePusher struct {
 	space *Space
 
-	mu      sync.Mutex         // guards what follows
-	queue   []chunk.Hash       // that wait; only hashes, never bytes
-	cancel  context.CancelFunc // of the task that sends; nil while there is none
+	mu      sync.Mutex         // guards the fields below
+	queue   []chunk.Hash       // chunks waiting to be sent; only hashes, never data
+	cancel  context.CancelFunc // cancels the sending task; nil while there is none
 	stopped bool
 }
 
@@ -42,12 +43,12 @@ func (a *prePusher) run(ctx context.Context) {
 	for hs := a.nextBatch(); len(hs) > 0; hs = a.nextBatch() {
 		m := a.space.membership()
 		if _, err := a.space.pushToMajority(ctx, m, m.ReplicasOnBox(a.space.cfg.Box), false, a.space.largeContentPush(m, hs, a.space.contents.getLocalChunk)); err != nil {
-			a.finish() // spread will say what is wrong, if it still is
+			a.finish() // replicateChunks will report the error if it persists
 		}
 	}
 }
 
-// nextBatch takes the chunks of one push; none when the task is to end.
+// nextBatch removes and returns the chunks for one push. An empty result ends the sending task.
 func (a *prePusher) nextBatch() (hs []chunk.Hash) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -58,14 +59,14 @@ func (a *prePusher) nextBatch() (hs []chunk.Hash) {
 	return hs
 }
 
-// finish begins no further push; the one that is under way goes on.
+// finish prevents further pushes. The push in progress continues.
 func (a *prePusher) finish() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.queue, a.stopped = nil, true
 }
 
-// abort cuts that, too.
+// abort is like finish, but also cancels the push in progress.
 func (a *prePusher) abort() {
 	a.finish()
 	a.mu.Lock()

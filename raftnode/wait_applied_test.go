@@ -9,7 +9,8 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// hasKeeperAccount looks for an account at a box.
+// hasKeeperAccount reports whether the circle state at box b has the account of the named box's
+// keeper.
 func hasKeeperAccount(t *testing.T, b *raftnodetest.Box, keeper string) (known bool) {
 	t.Helper()
 	err := b.Node.ViewCircleState(func(v circlestate.View) error {
@@ -22,8 +23,9 @@ func hasKeeperAccount(t *testing.T, b *raftnodetest.Box, keeper string) (known b
 	return known
 }
 
-// An account that was made just before a power cut is known again before anybody is
-// told that there is none.
+// TestWaitApplied_RestoresAccountAfterPowerCut checks that an account created just before a power
+// cut is known again once [raftnode.Node.WaitApplied] returns, so that no user is told that the
+// account does not exist.
 func TestWaitApplied_RestoresAccountAfterPowerCut(t *testing.T) {
 	withCircle(t, []string{"a"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		a := c.Box("a")

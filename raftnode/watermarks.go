@@ -12,19 +12,21 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// watermarkUpdater keeps the sizes and counts of package tally up to date, and looks after replicas that are behind theirs.
+// watermarkUpdater keeps the sizes and commit watermarks in package watermark up to date. It also
+// monitors replicas that are behind their watermark.
 type watermarkUpdater struct {
 	*nodeCore
 	stateTransfer *stateTransfer
 }
 
-// run does what the loop must not wait for: it reads the states.
+// run refreshes the local watermarks until ctx ends. That requires reading the states, which the
+// Raft loop must not wait for.
 func (ct *watermarkUpdater) run(ctx context.Context) {
 	ct.refresh()
 	ct.activity.poll(ctx, heartbeatInterval, ct.refresh)
 }
 
-// runSaver saves the counts from time to time, and at the end.
+// runSaver saves the watermarks periodically, and once more when ctx ends.
 func (ct *watermarkUpdater) runSaver(ctx context.Context) {
 	ct.activity.poll(ctx, watermarkSaveInterval, func() bool {
 		ct.save()
@@ -33,7 +35,7 @@ func (ct *watermarkUpdater) runSaver(ctx context.Context) {
 	ct.save()
 }
 
-// refresh brings this box's own rows up to date, and reports whether one is left out.
+// refresh updates the rows of this box's own replicas, and reports whether it had to skip one.
 func (ct *watermarkUpdater) refresh() (again bool) {
 	if ct.circle.Level() < 2 {
 		ct.watermarks.UpdateLocalReports(nil, false)
@@ -50,7 +52,7 @@ func (ct *watermarkUpdater) changedRows(since map[ident.ShardID]watermark.Waterm
 		c, ok := rep.commitWatermark()
 		if ok && c != since[shard] {
 			size, err := rep.usedBytes()
-			if ok = err == nil; ok { // else it is being mended, or given up
+			if ok = err == nil; ok { // otherwise the replica is being repaired or removed
 				rows = append(rows, watermark.ReplicaReport{Watermark: c, Bytes: size})
 			}
 		}
@@ -76,9 +78,10 @@ func (r *replica) usedBytes() (size int64, err error) {
 	return size, err
 }
 
-// commitWatermark returns the last entry applied, if the log has it on disk.
-// Invariant: it is committed, so this replica's log never again ends before it. The end of
-// the log would not do: a leader may take that back.
+// commitWatermark returns the last applied entry, provided that the log has that entry on disk.
+//
+// Invariant: the entry is committed, so this replica's log never again ends before it. The end of
+// the log could not serve as a watermark, because a leader may truncate it.
 func (r *replica) commitWatermark() (watermark.Watermark, bool) {
 	index, term := r.State.Applied()
 	logged, err := r.Log.Term(index)
@@ -86,7 +89,8 @@ func (r *replica) commitWatermark() (watermark.Watermark, bool) {
 	return c, err == nil && logged == term && index > 0 && r.failure() == nil
 }
 
-// open notes where the logs end, and reads what is remembered of the others.
+// open records where the local logs end at startup, and loads the saved watermarks of the other
+// boxes.
 func (ct *watermarkUpdater) open() {
 	var found []watermark.Watermark
 	for shard, rep := range ct.replicas.all() {
@@ -98,11 +102,12 @@ func (ct *watermarkUpdater) open() {
 
 func (ct *watermarkUpdater) save() {
 	if err := ct.watermarks.Save(ct.replicaDir.Path(statedir.WatermarksFile), ct.peers.OtherMembers()); err != nil {
-		ct.log.Warn("save counts", "err", err) // tried again when one changes
+		ct.log.Warn("save counts", "err", err) // retried when a watermark changes
 	}
 }
 
-// watchLaggingReplicas ends the wait for a count that no box of the circle reaches any more.
+// watchLaggingReplicas stops replicas from waiting for a watermark that no box of the circle
+// reaches any more.
 func (ct *watermarkUpdater) watchLaggingReplicas(ctx context.Context) {
 	ct.activity.poll(ctx, slowRetryDelay, func() (again bool) {
 		for _, rep := range ct.replicas.all() {
@@ -120,8 +125,10 @@ func (ct *watermarkUpdater) watchLaggingReplicas(ctx context.Context) {
 	})
 }
 
-// probeHolders asks the other holders. mayLead: the log of one reaches a count, or one does not say. kept: a branch
-// has as much, or a replica that waits to be healed, perhaps for a leader.
+// probeHolders asks the other holders whether they have the entry at watermark. mayLead is true if
+// the log of one of them reaches it, or if one of them does not answer. Otherwise, preserved
+// reports whether the entry survives in a branch, or in a replica that awaits repair and may need a
+// leader for that.
 func (ct *watermarkUpdater) probeHolders(ctx context.Context, rep *replica, watermarkPos entry.Position) (mayLead, preserved bool) {
 	holders, m := ct.circle.boxesToAsk(rep.Shard), rep.Members()
 	for _, box := range ct.peers.OtherMembers() {

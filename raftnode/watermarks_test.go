@@ -23,10 +23,11 @@ func requireNoErrors(t *testing.T, errs ...error) {
 	}
 }
 
-// hasWatermarkField reports whether the beat in a frame has a field that level 1 does not know.
+// hasWatermarkField reports whether the heartbeat in a frame has a field that format level 1 does
+// not know.
 func hasWatermarkField(frame []byte) bool {
 	var f map[uint64]any
-	_ = wire.Unmarshal(frame, &f) // then it has no beat
+	_ = wire.Unmarshal(frame, &f) // a frame that does not decode has no heartbeat
 	beat, _ := f[3].(map[any]any)
 	for key := range beat {
 		if key.(uint64) > 5 {
@@ -45,10 +46,10 @@ func TestHeartbeat_ReportsSizesOnlyOnChangeAtLevel2(t *testing.T) {
 		})
 		a, b := c.Box("a"), c.Box("b")
 		a.SetFreeSpace(1 << 30)
-		space, err := a.CreateSpaceWithCopies(ctx, "files", 1) // b knows of it what it is told
+		space, err := a.CreateSpaceWithCopies(ctx, "files", 1) // b has no replica and relies on a's reports
 		requireNoErrors(t, err)
 		waitForVoterCount(t, ctx, c, space, 1)
-		requireNoErrors(t, a.AnnounceLevel(ctx, 2), b.AnnounceLevel(ctx, 2)) // they may still go back
+		requireNoErrors(t, a.AnnounceLevel(ctx, 2), b.AnnounceLevel(ctx, 2)) // c is at level 1, so a and b may still be downgraded
 		mustPut(t, ctx, a, space, "small", patternBytes(10))
 		time.Sleep(70 * time.Second)
 		if _, err := os.Stat(filepath.Join(a.Dir(), "shards", "counts")); reports.Load() != 0 || !errors.Is(err, fs.ErrNotExist) {
@@ -61,7 +62,7 @@ func TestHeartbeat_ReportsSizesOnlyOnChangeAtLevel2(t *testing.T) {
 				t.Errorf("%s: %d bytes are known of, want %d", when, got, want)
 			}
 			reports.Store(0)
-			a.SetFreeSpace(1<<30 - want) // other programs use the disk, too
+			a.SetFreeSpace(1<<30 - want) // other programs use the disk too
 			if time.Sleep(10 * time.Second); reports.Load() != 0 {
 				t.Errorf("%s: %d idle beats have grown", when, reports.Load())
 			}
@@ -69,7 +70,7 @@ func TestHeartbeat_ReportsSizesOnlyOnChangeAtLevel2(t *testing.T) {
 		requireNoErrors(t, c.RaiseLevel(ctx, 2))
 		checkUsageConverges("at level 2", 10)
 		dropReports.Store(true)
-		mustPut(t, ctx, a, space, "small", patternBytes(1<<20)) // the older version counts
+		mustPut(t, ctx, a, space, "small", patternBytes(1<<20)) // the older version still counts
 		time.Sleep(3 * time.Second)
 		dropReports.Store(false)
 		checkUsageConverges("after lost beats", 10+1<<20)
@@ -122,6 +123,8 @@ func TestWatermark_DetectsDiskRollback(t *testing.T) {
 	}
 }
 
+// checkNoRollbackReported checks for ten seconds that no running box reports a rollback of its
+// disk.
 func checkNoRollbackReported(t *testing.T, c *raftnodetest.Circle, when string) {
 	t.Helper()
 	for range 10 {
@@ -139,7 +142,7 @@ func TestWatermark_NoFalseRollbackReports(t *testing.T) {
 	withCircleConfig(t, cfg, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		a, b, space := c.Box("a"), c.Box("b"), createSpace(t, ctx, c, 3)
 		requireNoErrors(t, c.RaiseLevel(ctx, 2))
-		a.Stop() // the snapshot that it holds would keep its log from being cut
+		a.Stop() // a's cached snapshot would prevent log compaction
 		requireNoErrors(t, a.Start())
 		c.Logs.Reset()
 		n := 0
@@ -153,7 +156,7 @@ func TestWatermark_NoFalseRollbackReports(t *testing.T) {
 		for i, down := range []func(){b.Stop, b.Crash, b.CutPower, b.CutPower} {
 			write(4)
 			down()
-			write(4 * i) // so many come as a snapshot
+			write(4 * i) // enough entries that b needs a snapshot
 			requireNoErrors(t, b.Start())
 			checkNoRollbackReported(t, c, fmt.Sprint("start ", i))
 		}

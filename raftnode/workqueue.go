@@ -6,13 +6,13 @@ import (
 	"time"
 )
 
-// workQueue is an unbounded queue of work for one goroutine: put never blocks, so two
-// goroutines that hand each other work cannot lock each other up. What is put in
-// is bounded by who puts: raft's own flow control, one fsync batch, the callers.
+// workQueue is an unbounded queue of work for one goroutine. Because put never blocks, two
+// goroutines that hand each other work cannot deadlock. The producers bound its size: Raft's own
+// flow control, one fsync batch, and the number of callers.
 type workQueue struct {
 	mu      sync.Mutex
 	pending []func()
-	ready   chan struct{} // holds a token while work is not empty
+	ready   chan struct{} // holds a token while pending is not empty
 }
 
 func newWorkQueue() *workQueue { return &workQueue{ready: make(chan struct{}, 1)} }
@@ -27,7 +27,7 @@ func (m *workQueue) put(f func()) {
 	}
 }
 
-// drain returns everything put so far, in order.
+// drain removes and returns all queued work, in order.
 func (m *workQueue) drain() []func() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -36,7 +36,8 @@ func (m *workQueue) drain() []func() {
 	return work
 }
 
-// callOn has the goroutine of a mailbox call fn, and waits for what it returns. When ctx ends first, fn is called all the same.
+// callOn runs fn on the goroutine that serves the queue, and waits for the result. If ctx ends
+// first, fn is still called.
 func callOn[T any](ctx context.Context, m *workQueue, fn func() (T, error)) (T, error) {
 	type result struct {
 		value T
@@ -55,7 +56,8 @@ func callOn[T any](ctx context.Context, m *workQueue, fn func() (T, error)) (T, 
 	}
 }
 
-// callOnAndAwait is ask for work that says by itself when it is done, once.
+// callOnAndAwait is like [callOn] for work that reports its own completion by calling done exactly
+// once.
 func callOnAndAwait(ctx context.Context, m *workQueue, begin func(done func(error))) error {
 	got := make(chan error, 1)
 	m.put(func() { begin(func(err error) { got <- err }) })
@@ -67,7 +69,7 @@ func callOnAndAwait(ctx context.Context, m *workQueue, begin func(done func(erro
 	}
 }
 
-// sleepCtx waits for a time, and is false when ctx has ended.
+// sleepCtx sleeps for d. It returns false if ctx has ended.
 func sleepCtx(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():

@@ -1,7 +1,12 @@
-// Package account knows people: it checks passwords and slows down guessing,
-// issues sessions that every box verifies alone, keeps device passwords, and
-// seals the keys of keepers. All records live in the directory; this package
-// makes and checks them, and proposes nothing itself.
+// Package account authenticates users. It checks passwords and throttles guessing, issues sessions
+// that every box can verify on its own, manages app passwords and passkeys, and encrypts the
+// private keys of keepers.
+//
+// All records are stored in the circle state, the data about the circle that is replicated to every
+// box. This package creates and checks the records, and leaves it to the caller to propose changes.
+//
+// The roster is the part of the circle state that lists the boxes and their keepers. The format
+// level identifies the data formats that all boxes of a circle can read.
 package account
 
 import (
@@ -27,30 +32,33 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Errors that a door turns into sentences. See also ThrottledError.
+// Errors that a frontend turns into messages for the user. See also ThrottledError.
 var (
-	// ErrWrongCredentials says that name and password do not belong together; never which is wrong.
+	// ErrWrongCredentials means that the name and the password do not match. It never reveals which
+	// of the two is wrong.
 	ErrWrongCredentials = errors.New("account: wrong name or password")
-	// ErrInvalidSession says that a session is not, or no longer, good: log in again.
+	// ErrInvalidSession means that a session is invalid or has ended. The user must log in again.
 	ErrInvalidSession = errors.New("account: no valid session")
-	// ErrHasherBusy says that too many passwords are being checked just now.
+	// ErrHasherBusy means that too many passwords are being checked at the moment.
 	ErrHasherBusy = errors.New("account: too many passwords are being checked")
-	// ErrUnknownAccount says that there is no such account.
+	// ErrUnknownAccount means that the account does not exist.
 	ErrUnknownAccount = errors.New("account: no such account")
-	// ErrNoKeeperKey says that the account has no keeper's key, or lost it with a forgotten password.
+	// ErrNoKeeperKey means that the account has no keeper key, or lost the key when a forgotten
+	// password was reset.
 	ErrNoKeeperKey = errors.New("account: no keeper's key")
 )
 
-// ThrottledError says that a guess was not even looked at, and when to try again.
+// ThrottledError means that a password was not checked because of too many wrong guesses. Wait is
+// the time until the next attempt is allowed.
 type ThrottledError struct{ Wait time.Duration }
 
-// Error names the time left.
+// Error returns a message that includes the remaining wait.
 func (e *ThrottledError) Error() string {
 	return fmt.Sprintf("account: too many wrong passwords, wait %s", e.Wait.Round(time.Second))
 }
 
-// RetryDelay reports whether err says that a password was not looked at, and how long to
-// wait then: whole seconds, at least one.
+// RetryDelay reports whether err means that a password was not checked. If so, it also returns how
+// long to wait, in whole seconds and at least one.
 func RetryDelay(err error) (time.Duration, bool) {
 	if throttled, ok := errors.AsType[*ThrottledError](err); ok {
 		return max(time.Second, (throttled.Wait + time.Second - 1).Truncate(time.Second)), true
@@ -58,7 +66,8 @@ func RetryDelay(err error) (time.Duration, bool) {
 	return busyRetryDelay, errors.Is(err, ErrHasherBusy)
 }
 
-// SetRetryAfter is RetryDelay for a door, which then answers 429: it sets the header of that name.
+// SetRetryAfter is RetryDelay for an HTTP handler. If the client must wait, it sets the Retry-After
+// header and returns true. The handler should then respond with status 429.
 func SetRetryAfter(h http.Header, err error) bool {
 	wait, ok := RetryDelay(err)
 	if ok {
@@ -67,53 +76,58 @@ func SetRetryAfter(h http.Header, err error) bool {
 	return ok
 }
 
-// busyRetryDelay is about how long a full line of hashes takes on a small board.
+// busyRetryDelay is roughly how long a small board takes to work through a full queue of hashes.
 const busyRetryDelay = 5 * time.Second
 
-// CircleStateReader gives a look at the directory; *raftnode.Node does.
+// CircleStateReader gives read access to the circle state. [raftnode.Node] implements it.
 type CircleStateReader interface {
-	// ViewCircleState calls fn with a view that holds until fn returns.
+	// ViewCircleState calls fn with a view that is valid until fn returns.
 	ViewCircleState(fn func(circlestate.View) error) error
 }
 
-// Config is what Accounts needs.
+// Config configures an Authenticator.
 type Config struct {
-	// Key signs the sessions that this box issues. Required.
+	// Key signs the sessions that this box issues. It is required.
 	Key ident.Key
-	// CircleState is required.
+	// CircleState gives access to the circle state. It is required.
 	CircleState CircleStateReader
-	// Hasher is required; a box has one, so that its memory is bounded.
+	// Hasher is required. Sharing one Hasher per box bounds the memory used for hashing.
 	Hasher *Hasher
-	// Revocations has the sessions that were ended; nil: they end at this box alone, while it runs.
+	// Revocations records the sessions that were logged out. If it is nil, a logout applies only to
+	// this box and only until the box restarts.
 	Revocations *revocation.Store
-	// KnownAddrsFile keeps the addresses at which people logged in; empty: none does.
+	// KnownAddrsFile is the file that stores the addresses from which users have logged in. If it
+	// is empty, the addresses are not stored.
 	KnownAddrsFile string
-	// OnUserActivity hears that a person has shown themselves: by a log-in, or by their password for something
-	// that they sign. A program that sends a password by itself is no person. nil: nobody listens.
+	// OnUserActivity is called when a user has authenticated in person, either by logging in or by
+	// entering the password to sign something. A client that sends a password automatically does
+	// not count. It may be nil.
 	OnUserActivity func(ident.AccountID)
-	// CircleTime is the time by which sessions and codes end, which other boxes share; nil means Now.
+	// CircleTime returns the time that the boxes of the circle agree on, by which sessions and
+	// codes expire. If it is nil, Now is used.
 	CircleTime func() time.Time
-	// Now is the clock; nil means time.Now.
+	// Now returns the local time. If it is nil, time.Now is used.
 	Now func() time.Time
-	// Logger hears when guessing is slowed down; nil means none.
+	// Logger receives a message when guessing is throttled. If it is nil, nothing is logged.
 	Logger *slog.Logger
 }
 
-// Authenticator answers who somebody is. It is safe for concurrent use.
+// Authenticator establishes which account a password, session or code belongs to. It is safe for
+// concurrent use.
 type Authenticator struct {
 	cfg                 Config
 	throttler           *throttle.Throttler
-	untrustedSlots      chan struct{} // the places in the line of hashes that strangers may take
+	untrustedSlots      chan struct{} // the slots of the hash queue that unknown internet clients may use
 	guessResults        *guessCache
-	usedCodes           *replayGuard // that logged somebody in here
-	collectedLoginFlows *replayGuard // whose password was collected here
+	usedCodes           *replayGuard // login codes and scoped tickets that were used on this box
+	collectedLoginFlows *replayGuard // login flows whose app password was collected on this box
 	inflightHashes      singleflight.Group
 	spellingCache       spellingCache
-	guessCacheSecret    [32]byte // keys verdicts; drawn at start
-	dummyRecord         []byte   // a password record that nothing matches
+	guessCacheSecret    [32]byte // HMAC key for the guess cache; generated at startup
+	dummyRecord         []byte   // a password record that no password matches
 }
 
-// New returns Accounts over a directory.
+// New returns an Authenticator for the accounts in the circle state.
 func New(cfg Config) (*Authenticator, error) {
 	if cfg.Key.IsZero() || cfg.CircleState == nil || cfg.Hasher == nil {
 		return nil, errors.New("account: key, directory and hasher are required")
@@ -141,9 +155,9 @@ func New(cfg Config) (*Authenticator, error) {
 	return a, nil
 }
 
-// Login checks the account's own password and issues a session; a name is any that Find
-// knows. The errors are
-// ErrWrongCredentials, *ThrottledError, ErrHasherBusy, ctx's, or the directory's.
+// Login checks the account password and issues a session. The name may be anything that FindByName
+// accepts. The error is ErrWrongCredentials, a *ThrottledError, ErrHasherBusy, the error of ctx, or
+// an error from reading the circle state.
 func (a *Authenticator) Login(ctx context.Context, name, password string) (token string, s Session, err error) {
 	user, err := a.authenticate(ctx, name, password, preferCurrentOwner)
 	if err != nil {
@@ -153,10 +167,10 @@ func (a *Authenticator) Login(ctx context.Context, name, password string) (token
 	return token, s, nil
 }
 
-// CheckPassword returns the account if the password is its own or that of one of
-// its devices. It is for doors that send the password with every request: only the
-// first use of an account's own password costs a hash, a device's never does, and never waits.
-// The errors are those of Login.
+// CheckPassword returns the ID of the named account if password is the account password or one of
+// its app passwords. It is for frontends that receive the password with every request. Only the
+// first use of an account password costs a slow hash. An app password never costs one and is never
+// throttled. The errors are the same as for Login.
 func (a *Authenticator) CheckPassword(ctx context.Context, name, password string) (ident.AccountID, error) {
 	if secret, ok := normalizeAppPassword(password); ok {
 		var user circlestate.Account
@@ -178,8 +192,9 @@ func (a *Authenticator) CheckPassword(ctx context.Context, name, password string
 	return user.ID, err
 }
 
-// checkAccountPassword finds the account and checks its own password: each new guess is counted
-// before it is hashed; the same guess again, right or wrong, costs nothing.
+// checkAccountPassword finds the one account that name refers to and checks its account password.
+// Each new guess is counted before it is hashed. Repeating the same guess, right or wrong, costs
+// nothing.
 func (a *Authenticator) checkAccountPassword(ctx context.Context, name, password string) (circlestate.Account, error) {
 	if len(password) > maxPasswordBytes || len(name) > maxPasswordBytes {
 		return circlestate.Account{}, ErrWrongCredentials
@@ -194,13 +209,14 @@ func (a *Authenticator) checkAccountPassword(ctx context.Context, name, password
 	}
 	attempt := a.newAttempt(ctx, name, user)
 	key := a.guessCacheKey(fmt.Sprint(attempt), user, password)
-	// Invariant: who has to wait learns nothing of verdicts, or could guess at those without end.
+	// Invariant: a throttled caller learns nothing from the guess cache. Otherwise the caller could
+	// test unlimited guesses against the cache.
 	correct, cached, wait := false, false, a.throttler.RequiredDelay(attempt)
 	if wait == 0 {
 		correct, cached = a.guessResults.get(key)
 	}
 	if isLoginName && !correct {
-		a.searchByName(name) // as for any other name, so that time does not tell
+		a.searchByName(name) // search as for any other name, so that timing reveals nothing
 	}
 	switch {
 	case wait > 0:
@@ -217,8 +233,8 @@ func (a *Authenticator) checkAccountPassword(ctx context.Context, name, password
 	return user, nil
 }
 
-// throttleKey is what guesses are counted by: the account, however its name is spelled, or a name
-// that is nobody's.
+// throttleKey returns the key under which guesses are counted. The key is the account ID, however
+// the name was spelled, or the normalized name if no account has that name.
 func throttleKey(typed string, user circlestate.Account) string {
 	if user.ID != "" {
 		return string(user.ID)
@@ -226,8 +242,8 @@ func throttleKey(typed string, user circlestate.Account) string {
 	return "? " + strings.Join(foldSpellings(translit.ASCIIWords(stripDomain(typed))), "")
 }
 
-// verifyGuess hashes once for all who ask the same thing at the same time. The hash goes
-// on when one of them leaves.
+// verifyGuess checks a guess with one hash that all concurrent callers with the same guess share.
+// The hash continues if one of the callers gives up.
 func (a *Authenticator) verifyGuess(ctx context.Context, key [32]byte, attempt throttle.Attempt, user circlestate.Account, password string) (bool, error) {
 	done := a.inflightHashes.DoChan(string(key[:]), func() (any, error) {
 		turn, wait := a.throttler.Begin(attempt)
@@ -253,7 +269,8 @@ func (a *Authenticator) verifyGuess(ctx context.Context, key [32]byte, attempt t
 	}
 }
 
-// checkAgainstRecord checks a password against a record, which may be empty.
+// checkAgainstRecord checks a password against a record. An empty record never matches but takes
+// the same time. Untrusted callers may use only half of the hash queue.
 func (a *Authenticator) checkAgainstRecord(ctx context.Context, untrusted bool, record []byte, password string) (bool, error) {
 	if untrusted {
 		select {
@@ -269,8 +286,8 @@ func (a *Authenticator) checkAgainstRecord(ctx context.Context, untrusted bool, 
 	return a.cfg.Hasher.VerifyPassword(ctx, record, password)
 }
 
-// guessCacheKey names the guess of one caller against one version of an account, so that a changed
-// password or a removed account makes it void.
+// guessCacheKey returns the cache key for one caller's guess against one version of an account.
+// Changing the password or removing the account therefore invalidates the cached result.
 func (a *Authenticator) guessCacheKey(caller string, user circlestate.Account, password string) [32]byte {
 	m := hmac.New(sha256.New, a.guessCacheSecret[:])
 	for _, s := range []string{caller, string(user.ID), password} {
@@ -291,6 +308,8 @@ func (a *Authenticator) searchByName(typed string) (user circlestate.Account, ok
 	return user, ok, err
 }
 
+// accountByID returns the account with the given ID. It returns ErrUnknownAccount if the account
+// does not exist or was removed.
 func (a *Authenticator) accountByID(id ident.AccountID) (user circlestate.Account, err error) {
 	var ok bool
 	err = a.readCircleState(func(v circlestate.View) { user, ok = v.Account(id) })
@@ -300,7 +319,8 @@ func (a *Authenticator) accountByID(id ident.AccountID) (user circlestate.Accoun
 	return user, err
 }
 
-// readCircleState takes nothing from a view that met a damaged record.
+// readCircleState calls fn with a view of the circle state. It returns an error if the view met a
+// corrupt record, in which case the results of fn must not be used.
 func (a *Authenticator) readCircleState(fn func(circlestate.View)) error {
 	err := a.cfg.CircleState.ViewCircleState(func(v circlestate.View) error {
 		fn(v)

@@ -19,7 +19,7 @@ func TestLogin_AcceptsOnlyMatchingCredentials(t *testing.T) {
 	if err != nil || s.Account != w.keepers[1].ID || s.LoginName != "hen2" {
 		t.Fatalf("got %+v, %v", s, err)
 	}
-	s.KnownBrowserToken = "" // it comes with the token alone
+	s.KnownBrowserToken = "" // it is set only when a token is issued
 	if again, err := a.VerifySession(token); err != nil || again != s {
 		t.Errorf("got %+v, %v, want %+v", again, err, s)
 	}
@@ -47,7 +47,8 @@ func TestLogin_RejectsAccountWithoutPassword(t *testing.T) {
 	}
 }
 
-// An unknown name takes a hash, like a known one: it is counted, and waits for a slot.
+// An unknown name costs a hash just as a known name does. The guess is counted and waits for a hash
+// slot.
 func TestLogin_UnknownAccountCostsSameHash(t *testing.T) {
 	w := newTestEnv(t)
 	a := w.authenticatorOnBox(1)
@@ -62,7 +63,7 @@ func TestLogin_UnknownAccountCostsSameHash(t *testing.T) {
 			if _, _, err := a.Login(ctx, name, "a wrong password"); !errors.Is(err, context.DeadlineExceeded) {
 				t.Errorf("%s: got %v without waiting for a slot", name, err)
 			}
-			<-a.cfg.Hasher.runSlots // the hash that nobody waits for ends too
+			<-a.cfg.Hasher.runSlots // lets the abandoned hash finish
 			<-a.cfg.Hasher.runSlots
 		})
 	}
@@ -91,7 +92,7 @@ func TestLogin_UnreadableCircleStateIsNotWrongPassword(t *testing.T) {
 	}
 }
 
-// A program that opens many connections sends the right password on all of them.
+// A client that opens many connections sends the correct password on all of them.
 func TestCheckPassword_ConcurrentRequestsCountAsOneGuess(t *testing.T) {
 	w := newTestEnv(t)
 	a := w.authenticatorOnBox(1)
@@ -117,7 +118,7 @@ func TestCheckPassword_HashesOnlyFirstUse(t *testing.T) {
 		t.Fatal("wrong verdict")
 	}
 	for range maxConcurrentHashes {
-		a.cfg.Hasher.runSlots <- struct{}{} // a hash would wait for ever now
+		a.cfg.Hasher.runSlots <- struct{}{} // any hash would now block forever
 	}
 	if !check(testPassword) || check("an old password") {
 		t.Fatal("wrong verdict from memory")
@@ -135,7 +136,7 @@ func TestCheckPassword_HashesOnlyFirstUse(t *testing.T) {
 	}
 }
 
-// A phone that was not told of the new password repeats the old one all night.
+// A phone that was not given the new password repeats the old one all night.
 func TestCheckPassword_RepeatedWrongPasswordDoesNotLockOut(t *testing.T) {
 	w := newTestEnv(t)
 	a := w.authenticatorOnBox(1)

@@ -15,12 +15,13 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// DigestRealm is the realm of Digest authentication (RFC 7616) at every box. It is part
-// of what is stored and never changes.
+// DigestRealm is the realm of Digest authentication (RFC 7616) on every box. It is part of the
+// stored hashes and must never change.
 const DigestRealm = "redhen"
 
-// A device password is "hen-" and four groups of five of these characters: 100
-// random bits, so that a fast hash hides it well, and none looks like another.
+// An app password is "hen-" followed by four groups of five characters from this alphabet. That
+// gives 100 random bits, so a fast hash protects the password well enough. No two characters of the
+// alphabet look alike.
 const (
 	appPasswordAlphabet   = "0123456789abcdefghjkmnpqrstvwxyz"
 	appPasswordPrefix     = "hen"
@@ -28,26 +29,26 @@ const (
 	appPasswordGroupLen   = 5
 )
 
-// appPasswordRecord is what a directory.Device's Record holds.
+// appPasswordRecord is the stored form of an app password in a [circlestate.AppPassword].
 type appPasswordRecord struct {
 	Format uint8 `cbor:"1,keyasint"`
-	// PasswordHash checks the password itself (Basic).
+	// PasswordHash verifies the password itself, for Basic authentication.
 	PasswordHash [32]byte `cbor:"2,keyasint"`
-	// Realm, MD5 and SHA256 serve Digest: the hashes of name:realm:password. Without
-	// a realm there are none; see Knock.
+	// Realm, MD5 and SHA256 serve Digest authentication. MD5 and SHA256 are the hashes of
+	// name:realm:password. If Realm is empty, there are no such hashes; see LoginFlow.
 	Realm  string   `cbor:"3,keyasint"`
 	MD5    [16]byte `cbor:"4,keyasint"`
 	SHA256 [32]byte `cbor:"5,keyasint"`
 }
 
-// NewAppPassword draws a password for one program or machine of the account with that
-// login name. The password is returned once and stored nowhere.
+// NewAppPassword generates an app password for one client or machine of the account with the given
+// login name. The password itself is returned only here and is never stored.
 func NewAppPassword(name, label string) (d circlestate.AppPassword, password string) {
 	password = generateAppPassword()
 	ha1 := []byte(name + ":" + DigestRealm + ":" + password)
 	r := appPasswordRecord{
 		Format: recordFormatVersion, PasswordHash: hashAppPassword(password), Realm: DigestRealm,
-		MD5:    md5.Sum(ha1), // what the protocol asks for; the password has 100 random bits
+		MD5:    md5.Sum(ha1), // the protocol requires MD5; the password has 100 random bits
 		SHA256: sha256.Sum256(ha1),
 	}
 	var id [4]byte
@@ -61,21 +62,22 @@ func generateAppPassword() string {
 	return formatAppPassword(random[:])
 }
 
-// formatAppPassword makes one character of each of the first twenty bytes.
+// formatAppPassword builds an app password with one character for each of the first twenty bytes of
+// random.
 func formatAppPassword(random []byte) string {
 	groups := []string{appPasswordPrefix}
 	for i := range appPasswordGroupCount {
 		var g [appPasswordGroupLen]byte
 		for j := range g {
-			g[j] = appPasswordAlphabet[random[i*appPasswordGroupLen+j]%32] // 256 is a multiple of 32: no bias
+			g[j] = appPasswordAlphabet[random[i*appPasswordGroupLen+j]%32] // unbiased, because 256 is a multiple of 32
 		}
 		groups = append(groups, string(g[:]))
 	}
 	return strings.Join(groups, "-")
 }
 
-// normalizeAppPassword returns a typed device password as it was shown, false for
-// anything of another shape.
+// normalizeAppPassword returns a typed app password in its canonical form. It returns false if the
+// text does not have the format of an app password.
 func normalizeAppPassword(typed string) (string, bool) {
 	if len(typed) > 64 {
 		return "", false
@@ -93,13 +95,13 @@ func normalizeAppPassword(typed string) (string, bool) {
 	return s, true
 }
 
-// IsAppPassword reports whether a text has the shape of a device password.
+// IsAppPassword reports whether the text has the format of an app password.
 func IsAppPassword(typed string) bool {
 	_, ok := normalizeAppPassword(typed)
 	return ok
 }
 
-// FindAppPassword returns the device that has this password.
+// FindAppPassword returns the entry of devices that matches the app password.
 func FindAppPassword(devices []circlestate.AppPassword, password string) (circlestate.AppPassword, bool) {
 	secret, ok := normalizeAppPassword(password)
 	for i, d := range devices {
@@ -124,7 +126,8 @@ func decodeAppPasswordRecord(b []byte) (r appPasswordRecord, err error) {
 	return r, nil
 }
 
-// matchesAppPassword looks at every device, so that time tells nothing.
+// matchesAppPassword reports whether the app password matches any of the devices. It checks every
+// entry, so that timing reveals nothing.
 func matchesAppPassword(devices []circlestate.AppPassword, password string) bool {
 	sum, found := hashAppPassword(password), 0
 	for _, d := range devices {
@@ -135,7 +138,8 @@ func matchesAppPassword(devices []circlestate.AppPassword, password string) bool
 	return found == 1
 }
 
-// WithoutDigestHashes returns the device with a record that serves Basic authentication only.
+// WithoutDigestHashes returns d without its Digest hashes, so that the app password works only with
+// Basic authentication.
 func WithoutDigestHashes(d circlestate.AppPassword) circlestate.AppPassword {
 	if r, err := decodeAppPasswordRecord(d.PasswordRecord); err == nil {
 		d.PasswordRecord = wire.MustMarshal(appPasswordRecord{Format: r.Format, PasswordHash: r.PasswordHash})
@@ -143,24 +147,26 @@ func WithoutDigestHashes(d circlestate.AppPassword) circlestate.AppPassword {
 	return d
 }
 
-// DigestAlgorithm is a hash of Digest authentication, as RFC 7616 names it.
+// DigestAlgorithm is a hash algorithm of Digest authentication, named as in RFC 7616.
 type DigestAlgorithm string
 
-// The algorithms that device passwords are stored for.
+// The algorithms for which hashes of app passwords are stored.
 const (
 	MD5    DigestAlgorithm = "MD5"
 	SHA256 DigestAlgorithm = "SHA-256"
 )
 
-// DigestHashes returns the account of a login name and, for each of its device
-// passwords, the MD5 of name:realm:password in hex (HA1 of RFC 7616).
+// DigestHashes returns the ID of the account with the given login name. For each of the account's
+// app passwords it also returns the MD5 hash of name:realm:password in hex, which is HA1 in RFC
+// 7616.
 func (a *Authenticator) DigestHashes(ctx context.Context, name, realm string) (ident.AccountID, []string) {
 	return a.DigestHashesForAlgorithm(ctx, MD5, name, realm)
 }
 
-// DigestHashesForAlgorithm is Digests with the algorithm named; none for an unknown one.
+// DigestHashesForAlgorithm is like DigestHashes for the given algorithm. It returns no hashes for
+// an unknown algorithm.
 func (a *Authenticator) DigestHashesForAlgorithm(_ context.Context, alg DigestAlgorithm, name, realm string) (ident.AccountID, []string) {
-	// The client hashed the name as it was typed: no cleaning here.
+	// The client hashed the name exactly as it was typed, so the name must not be normalized here.
 	var user circlestate.Account
 	var ok bool
 	err := a.readCircleState(func(v circlestate.View) {

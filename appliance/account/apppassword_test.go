@@ -24,7 +24,7 @@ func TestAppPassword_NeedsNoSlowHash(t *testing.T) {
 	w := newTestEnv(t)
 	a := w.authenticatorOnBox(1)
 	a.cfg.Hasher.runSlots <- struct{}{}
-	a.cfg.Hasher.runSlots <- struct{}{} // an argon2 hash would wait for ever
+	a.cfg.Hasher.runSlots <- struct{}{} // an argon2 hash would now block forever
 	phone, secret := w.addAppPassword("hen1", "Phone")
 	_, other := w.addAppPassword("hen1", "Laptop")
 	for typed, want := range map[string]bool{
@@ -42,7 +42,7 @@ func TestAppPassword_NeedsNoSlowHash(t *testing.T) {
 		t.Error("it opens no account")
 	}
 	w.applyCommand(circlestate.Command{RemoveAppPassword: &circlestate.RemoveAppPassword{Account: w.keepers[0].ID, AppPasswordID: phone.ID}})
-	for range 1000 { // a lost phone may go on trying: it is no guess at the account
+	for range 1000 { // a lost phone may keep trying, which does not count as guessing
 		if _, ok := accountIfAccepted(a.CheckPassword(contextFromAddr(t, "192.168.1.7"), "hen1", secret)); ok {
 			t.Fatal("a removed device gets in")
 		}
@@ -73,7 +73,7 @@ func TestAppPassword_IsUniformAndWellFormed(t *testing.T) {
 		}
 	}
 	for _, r := range appPasswordAlphabet {
-		if n := used[r]; n < 1000 || n > 1500 { // 1250 expected
+		if n := used[r]; n < 1000 || n > 1500 { // the expected count is 1250
 			t.Errorf("%q is drawn %d times", r, n)
 		}
 	}
@@ -92,8 +92,8 @@ func TestAppPasswordRecord_OmitsPlaintext(t *testing.T) {
 	}
 }
 
-// A client computes its response from name, realm and password (RFC 7616 §3.4.1);
-// the box gets the same from what it stored.
+// A client computes its response from the name, the realm and the password (RFC 7616 §3.4.1). The
+// box gets the same hashes from its stored records.
 func TestDigestHashes_MatchClientComputation(t *testing.T) {
 	w := newTestEnv(t)
 	_, one := w.addAppPassword("hen1", "Phone")
@@ -127,7 +127,7 @@ func TestDigestHashes_MatchClientComputation(t *testing.T) {
 	}
 }
 
-// The record as the first release wrote it is read for ever.
+// A record that the first release wrote must always remain readable.
 func TestAppPasswordRecord_Golden(t *testing.T) {
 	const secret = "hen-00000-11111-22222-33333"
 	record, err := hex.DecodeString("a50101025820941c4556ab78ed5266edba8f58ecc1568f517f6a34093f27d287f5eaecdf636603" +

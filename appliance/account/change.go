@@ -10,8 +10,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// NewAccount draws an ID and makes the record of a person with a login name and a
-// password, which are checked by the rules of this package.
+// NewAccount returns the record of a new account with a random ID. It checks the login name and the
+// password against the rules of this package.
 func (h *Hasher) NewAccount(ctx context.Context, name, fullName, password string) (circlestate.Account, error) {
 	if err := CheckLoginName(name); err != nil {
 		return circlestate.Account{}, err
@@ -26,7 +26,8 @@ func (h *Hasher) NewAccount(ctx context.Context, name, fullName, password string
 	return circlestate.Account{ID: ident.NewAccountID(), Name: name, FullName: roster.NormalizeName(fullName), Password: record}, nil
 }
 
-// NewKeeperAccount is NewAccount with a keeper's key, sealed with the password.
+// NewKeeperAccount is like NewAccount, but also generates a keeper key and encrypts it with the
+// password.
 func (h *Hasher) NewKeeperAccount(ctx context.Context, name, fullName, password string) (circlestate.Account, error) {
 	user, err := h.NewAccount(ctx, name, fullName, password)
 	if err != nil {
@@ -36,8 +37,9 @@ func (h *Hasher) NewKeeperAccount(ctx context.Context, name, fullName, password 
 	return user, err
 }
 
-// ChangePassword checks the old password and makes the change that sets the new
-// one, seals the keeper's key with it, and ends all sessions. The caller proposes it.
+// ChangePassword checks the old password and returns a change that sets the new one. The change
+// also encrypts the keeper key with the new password and ends all sessions. The caller proposes the
+// change.
 func (a *Authenticator) ChangePassword(ctx context.Context, id ident.AccountID, old, password string) (circlestate.PutAccount, error) {
 	user, err := a.checkPasswordByID(ctx, id, old)
 	if err != nil {
@@ -45,7 +47,7 @@ func (a *Authenticator) ChangePassword(ctx context.Context, id ident.AccountID, 
 	}
 	change, err := a.buildPasswordChange(ctx, user, password)
 	if err != nil || len(user.SealedKey) == 0 {
-		return change, err // without a key, or with a new one
+		return change, err // there is no key to re-encrypt, or a new one was just generated
 	}
 	change.Account.SealedKey, err = a.cfg.Hasher.ReencryptKeeperKey(ctx, user.SealedKey, old, password)
 	if err != nil {
@@ -54,9 +56,10 @@ func (a *Authenticator) ChangePassword(ctx context.Context, id ident.AccountID, 
 	return change, nil
 }
 
-// ResetPassword makes the change that sets a password without the old one, after a
-// keeper or presence at the box proved the person. The sealed key is lost with the
-// old password; who keeps no box at the moment gets a new one.
+// ResetPassword returns a change that sets a password without the old one. The caller must have
+// established the user's identity, through a keeper or by physical presence at the box. The
+// encrypted keeper key is lost with the old password. A user who does not currently keep a box gets
+// a new key.
 func (a *Authenticator) ResetPassword(ctx context.Context, id ident.AccountID, password string) (circlestate.PutAccount, error) {
 	user, err := a.accountByID(id)
 	if err != nil {
@@ -82,8 +85,9 @@ func (a *Authenticator) buildPasswordChange(ctx context.Context, user circlestat
 	return circlestate.PutAccount{Account: user, IfVersion: user.Version}, nil
 }
 
-// ensureKeeperKey gives a person without a sealed key one, for the box that they may bring
-// one day; unless they keep a box now, whose roster knows them by the lost one.
+// ensureKeeperKey generates a keeper key for a user who has no encrypted key, in case the user adds
+// a box later. It does nothing for a user who keeps a box, because the roster identifies that user
+// by the lost key.
 func (a *Authenticator) ensureKeeperKey(ctx context.Context, user *circlestate.Account, password string) (err error) {
 	if len(user.SealedKey) > 0 {
 		return nil
@@ -100,7 +104,7 @@ func (a *Authenticator) ensureKeeperKey(ctx context.Context, user *circlestate.A
 	return err
 }
 
-// EndAllSessions makes the change that ends all sessions of an account, at every box.
+// EndAllSessions returns a change that ends all sessions of an account on every box.
 func (a *Authenticator) EndAllSessions(id ident.AccountID) (circlestate.PutAccount, error) {
 	user, err := a.accountByID(id)
 	if err != nil {
@@ -110,8 +114,8 @@ func (a *Authenticator) EndAllSessions(id ident.AccountID) (circlestate.PutAccou
 	return circlestate.PutAccount{Account: user, IfVersion: user.Version}, nil
 }
 
-// UnlockKeeperKey opens the keeper's key of an account, to sign one thing. Guesses are
-// counted as those of Login are.
+// UnlockKeeperKey decrypts the keeper key of an account so that the caller can sign one thing.
+// Wrong passwords are throttled as in Login.
 func (a *Authenticator) UnlockKeeperKey(ctx context.Context, id ident.AccountID, password string) (ident.Key, error) {
 	user, err := a.checkPasswordByID(ctx, id, password)
 	if err != nil {
@@ -127,7 +131,7 @@ func (a *Authenticator) UnlockKeeperKey(ctx context.Context, id ident.AccountID,
 	return key, err
 }
 
-// checkPasswordByID checks the own password of an account that is known by its ID.
+// checkPasswordByID checks the account password of the account with the given ID.
 func (a *Authenticator) checkPasswordByID(ctx context.Context, id ident.AccountID, password string) (circlestate.Account, error) {
 	user, err := a.accountByID(id)
 	if err != nil {

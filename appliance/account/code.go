@@ -17,52 +17,57 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Errors of codes: each says what became of one, so that a door can say what to do.
+// Errors for codes. Each error says what happened to the code, so that a frontend can tell the user
+// what to do.
 var (
-	// ErrCodeMalformed says that a text is no code, or only a part of one.
+	// ErrCodeMalformed means that the text is not a code, or is only part of one.
 	ErrCodeMalformed = errors.New("account: no code")
-	// ErrCodeExpired says that the time of a code is over.
+	// ErrCodeExpired means that the code has expired.
 	ErrCodeExpired = errors.New("account: the code is too old")
-	// ErrCodeUsed says that a code was used, or that the password changed since it was made.
+	// ErrCodeUsed means that the code has been used, or that the password has changed since the
+	// code was issued.
 	ErrCodeUsed = errors.New("account: the code was used")
-	// ErrCodeNotSynced says that this box has not yet heard of the password for which the code was made.
+	// ErrCodeNotSynced means that this box has not yet received the version of the account for
+	// which the code was issued.
 	ErrCodeNotSynced = errors.New("account: the code is newer than what this box knows")
-	// ErrCodeIssuerUnauthorized says that whoever had a code to a new password made may help no more; see CanAuthorizeReset.
+	// ErrCodeIssuerUnauthorized means that the user who requested a password reset code may no
+	// longer authorize a reset. See CanAuthorizeReset.
 	ErrCodeIssuerUnauthorized = errors.New("account: the maker of the code has no say")
-	// ErrCodeFromOtherCircle says that no box of this circle made the code.
+	// ErrCodeFromOtherCircle means that no box of this circle issued the code.
 	ErrCodeFromOtherCircle = errors.New("account: the code was not made in this circle")
 )
 
-// CodePurpose says what a code opens.
+// CodePurpose says what a code allows its bearer to do.
 type CodePurpose uint8
 
-// The purposes. The numbers are part of codes and never change.
+// The purposes of codes. The numeric values are encoded in codes and must never change.
 const (
-	PurposeLogin         CodePurpose = 1 // log in on one more phone or computer
+	PurposeLogin         CodePurpose = 1 // log in on another phone or computer
 	PurposePasswordReset CodePurpose = 2 // choose a new password
 )
 
-// OneTimeCode lets whoever has it do one thing for one account, at any box of the circle: like a
-// session it is signed by the box that made it, and the others ask nobody.
+// OneTimeCode lets its bearer do one thing for one account, on any box of the circle. Like a
+// session, it is signed by the box that issued it, and every other box verifies it locally.
 //
-// It belongs to the account's password of that moment, so a new password ends it everywhere.
-// That makes a code to a new password good for exactly one. One to log in changes nothing
-// that all boxes know: it holds for minutes, and once at each box.
+// A code is tied to the password that the account had when the code was issued, so a new password
+// invalidates it everywhere. A password reset code therefore works exactly once. A login code does
+// not change the circle state. It is valid for minutes, and once on each box.
 type OneTimeCode struct {
 	Purpose  CodePurpose
-	Account  circlestate.Account // as this box knows them
-	IssuedBy ident.AccountID     // who had it made
+	Account  circlestate.Account // the account as this box knows it
+	IssuedBy ident.AccountID     // the user who requested the code
 	Expires  time.Time
 }
 
-// codePayload is what the box signs, in this order, big-endian: a third of what CBOR takes, since
-// people scan codes, and send them in messages.
+// codePayload is the signed part of a code. The fields are encoded in this order, big-endian. That
+// takes a third of the size of CBOR, which matters because users scan codes and send them in
+// messages.
 type codePayload struct {
 	Purpose           CodePurpose
 	Account, IssuedBy [8]byte
-	BoxKeyPrefix      [2]byte // where the public key of the box begins
-	Nonce             [2]byte // so that two codes of one second differ
-	Epoch             uint32  // of the account
+	BoxKeyPrefix      [2]byte // the first bytes of the issuing box's public key
+	Nonce             [2]byte // makes two codes from the same second differ
+	Epoch             uint32  // the account's epoch
 	Expires           uint32  // Unix time in seconds
 }
 
@@ -71,7 +76,8 @@ const (
 	codeSize             = 1 + 8 + 8 + 2 + 2 + 4 + 4 + ed25519.SignatureSize
 )
 
-// IssueCode makes a code that holds for so long.
+// IssueCode returns a code for the account id that is valid for the given lifetime. The code
+// records by as the user who requested it.
 func (a *Authenticator) IssueCode(purpose CodePurpose, id, by ident.AccountID, lifetime time.Duration) (string, error) {
 	user, err := a.accountByID(id)
 	if err != nil {
@@ -93,7 +99,7 @@ func (a *Authenticator) IssueCode(purpose CodePurpose, id, by ident.AccountID, l
 	return base64.RawURLEncoding.EncodeToString(append(b, a.cfg.Key.Sign(codeSignaturePurpose, b)...)), nil
 }
 
-// decodeCode reads a code, which is not to be believed yet.
+// decodeCode parses a code without verifying it.
 func decodeCode(text string) (c codePayload, body, sig []byte, err error) {
 	b, err := base64.RawURLEncoding.Strict().DecodeString(text)
 	if err != nil || len(b) != codeSize {
@@ -106,8 +112,8 @@ func decodeCode(text string) (c codePayload, body, sig []byte, err error) {
 	return c, b[:sigStart], b[sigStart:], nil
 }
 
-// VerifyCode reads a code by the directory at this box alone. The errors are ErrWrongClaimCode…, or the
-// directory's.
+// VerifyCode verifies a code using only this box's circle state. The error is one of the ErrWrongClaimCode…
+// errors, or an error from reading the circle state.
 func (a *Authenticator) VerifyCode(text string) (OneTimeCode, error) {
 	b, body, sig, err := decodeCode(text)
 	if err != nil {
@@ -141,8 +147,8 @@ func (a *Authenticator) VerifyCode(text string) (OneTimeCode, error) {
 	return c, nil
 }
 
-// verifyCodeSignature looks for the box that made the code. Only the word of a box that is in the circle
-// counts: one that left could sign under any date.
+// verifyCodeSignature checks that one of the boxes signed the code. Only current members of the
+// circle count, because a box that has left could sign with any date.
 func verifyCodeSignature(boxes []roster.Box, c codePayload, body, sig []byte) error {
 	err := ErrCodeFromOtherCircle
 	for _, box := range boxes {
@@ -150,7 +156,7 @@ func verifyCodeSignature(boxes []roster.Box, c codePayload, body, sig []byte) er
 			if ident.Verify(key, codeSignaturePurpose, body, sig) {
 				return nil
 			}
-			err = ErrCodeMalformed // mistyped
+			err = ErrCodeMalformed // probably mistyped
 		}
 	}
 	return err
@@ -158,7 +164,7 @@ func verifyCodeSignature(boxes []roster.Box, c codePayload, body, sig []byte) er
 
 func accountIDFromBytes(b [8]byte) ident.AccountID { return ident.AccountID(hex.EncodeToString(b[:])) }
 
-// verifyCodeForPurpose is VerifyCode for one purpose.
+// verifyCodeForPurpose is like VerifyCode, but also requires the given purpose.
 func (a *Authenticator) verifyCodeForPurpose(purpose CodePurpose, text string) (OneTimeCode, error) {
 	c, err := a.VerifyCode(text)
 	if err == nil && c.Purpose != purpose {
@@ -167,7 +173,8 @@ func (a *Authenticator) verifyCodeForPurpose(purpose CodePurpose, text string) (
 	return c, err
 }
 
-// LoginByCode issues a session for a code, which is used up at this box.
+// LoginByCode issues a session in exchange for a login code. The code cannot be used again on this
+// box.
 func (a *Authenticator) LoginByCode(text string) (token string, s Session, err error) {
 	c, err := a.verifyCodeForPurpose(PurposeLogin, text)
 	if err != nil {
@@ -180,15 +187,16 @@ func (a *Authenticator) LoginByCode(text string) (token string, s Session, err e
 	return token, s, nil
 }
 
-// ResetPasswordByCode makes the change that sets a new password by a code. It names the version of the
-// account for which the code holds: of two such changes, at whatever boxes, one comes to pass.
+// ResetPasswordByCode returns a change that sets a new password, authorized by a reset code. The
+// change is conditional on the version of the account for which the code is valid. Of two such
+// changes, on whichever boxes, only one takes effect.
 func (a *Authenticator) ResetPasswordByCode(ctx context.Context, text, password string) (circlestate.PutAccount, OneTimeCode, error) {
 	c, err := a.verifyCodeForPurpose(PurposePasswordReset, text)
 	if err != nil {
 		return circlestate.PutAccount{}, c, err
 	}
 	user := c.Account
-	user.SealedKey = nil // lost with the old password
+	user.SealedKey = nil // the key is lost with the old password
 	change, err := a.buildPasswordChange(ctx, user, password)
 	return change, c, err
 }

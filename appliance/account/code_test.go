@@ -13,7 +13,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// issueCode is one for hen1 that box 3 made, with the help of hen3.
+// issueCode returns a code for hen1 that box 3 issued at the request of hen3.
 func (w *testEnv) issueCode(purpose CodePurpose, lifetime time.Duration) string {
 	w.t.Helper()
 	text, err := w.authenticatorOnBox(3).IssueCode(purpose, w.accountByLogin("hen1").ID, w.accountByLogin("hen3").ID, lifetime)
@@ -30,7 +30,7 @@ func (w *testEnv) assertCodeError(what string, n int, text string, want error) {
 	}
 }
 
-// A code to a new password is good at every house, for exactly one password.
+// A password reset code is valid on every box, and sets exactly one password.
 func TestResetCode_SetsExactlyOnePassword(t *testing.T) {
 	w := newTestEnv(t)
 	text := w.issueCode(PurposePasswordReset, time.Hour)
@@ -46,7 +46,7 @@ func TestResetCode_SetsExactlyOnePassword(t *testing.T) {
 	}
 	second, _, err := w.authenticatorOnBox(2).ResetPasswordByCode(t.Context(), text, "two eggs a day")
 	if err != nil || second.IfVersion != first.IfVersion {
-		t.Fatalf("at the same time: If %d and %d, %v", first.IfVersion, second.IfVersion, err) // the circle takes one
+		t.Fatalf("at the same time: If %d and %d, %v", first.IfVersion, second.IfVersion, err) // the circle accepts only one of them
 	}
 	w.applyCommand(circlestate.Command{PutAccount: &first})
 	w.assertCodeError("used", 3, text, ErrCodeUsed)
@@ -58,7 +58,7 @@ func TestResetCode_SetsExactlyOnePassword(t *testing.T) {
 	}
 }
 
-// A code to log in holds at every house for a short time, and once at each box.
+// A login code is valid on every box for a short time, and once on each box.
 func TestLoginCode_WorksOncePerBox(t *testing.T) {
 	w := newTestEnv(t)
 	text, oak := w.issueCode(PurposeLogin, time.Minute), w.authenticatorOnBox(2)
@@ -79,7 +79,7 @@ func TestLoginCode_WorksOncePerBox(t *testing.T) {
 	w.assertCodeError("old", 1, text, ErrCodeExpired)
 }
 
-// What became of a code is said as it is.
+// Each reason why a code is invalid has its own error.
 func TestVerifyCode_ReportsWhyInvalid(t *testing.T) {
 	w := newTestEnv(t)
 	text := w.issueCode(PurposePasswordReset, time.Hour)
@@ -103,7 +103,7 @@ func TestVerifyCode_ReportsWhyInvalid(t *testing.T) {
 	}
 	w.assertCodeError("of a stranger", 1, foreign, ErrCodeFromOtherCircle)
 
-	behind := newTestEnv(t) // a box that has not heard of hen1 yet
+	behind := newTestEnv(t) // a box that does not know this hen1 yet
 	behind.now = w.clock()
 	behind.assertCodeError("of an account that is not known yet", 1, text, ErrCodeNotSynced)
 
@@ -125,7 +125,7 @@ func TestIssueCode_RejectsUnknownAccount(t *testing.T) {
 	}
 }
 
-// What is read as a code is written in no other way.
+// FuzzCode checks that every code that decodes has exactly one encoding.
 func FuzzCode(f *testing.F) {
 	text := base64.RawURLEncoding.EncodeToString(make([]byte, codeSize))
 	f.Add(text)

@@ -8,8 +8,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// DisplayNames returns what people call each account: the name of its person, and with it the login
-// name where another person's name is the same, or nearly so.
+// DisplayNames returns the display name of each account. That is the user's full name, followed by
+// the login name if another user has the same or a very similar name.
 func DisplayNames(accounts []circlestate.Account) map[ident.AccountID]string {
 	nameCounts := map[string]int{}
 	for _, a := range accounts {
@@ -25,7 +25,7 @@ func DisplayNames(accounts []circlestate.Account) map[ident.AccountID]string {
 	return names
 }
 
-// FullName is what friends call somebody.
+// FullName returns the user's full name, or the login name if no full name is set.
 func FullName(a circlestate.Account) string {
 	if a.FullName != "" {
 		return a.FullName
@@ -33,7 +33,7 @@ func FullName(a circlestate.Account) string {
 	return a.Name
 }
 
-// similarNameKey is the same for names that are easily taken for each other.
+// similarNameKey returns a key that is equal for users whose names are easily confused.
 func similarNameKey(a circlestate.Account) string {
 	name := FullName(a)
 	if s := strings.Join(foldSpellings(translit.ASCIIWords(name)), " "); s != "" {
@@ -42,7 +42,8 @@ func similarNameKey(a circlestate.Account) string {
 	return name
 }
 
-// AccountsWithSimilarName lists the accounts that somebody of that name may have already.
+// AccountsWithSimilarName returns the existing accounts that might belong to a person with the
+// given name.
 func AccountsWithSimilarName(accounts []circlestate.Account, name string) (list []circlestate.Account) {
 	for _, a := range accounts {
 		if MayBeSamePerson(name, a.FullName) || MayBeSamePerson(name, a.Name) {
@@ -52,7 +53,8 @@ func AccountsWithSimilarName(accounts []circlestate.Account, name string) (list 
 	return list
 }
 
-// MayBeSamePerson reports whether two names may be one person's: the same, or one a part of the other.
+// MayBeSamePerson reports whether two names might refer to the same person, because they are equal
+// or one is part of the other.
 func MayBeSamePerson(name, other string) bool {
 	one, two := spellingsOf(name), spellingsOf(other)
 	return one.matchScore(two) > 0 || two.matchScore(one) > 0

@@ -7,7 +7,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// People of one name are told apart by what they log in with; others need not be.
+// Users with the same name are distinguished by their login names. Other users do not need that.
 func TestDisplayNames_AddLoginNameWhenAmbiguous(t *testing.T) {
 	users := []circlestate.Account{
 		{ID: "1", Name: "clara", FullName: "Clara Müller-Höß"}, {ID: "2", Name: "clara2", FullName: "clara Mueller Höss"},

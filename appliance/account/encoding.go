@@ -16,7 +16,8 @@ import (
 	"redhen/provision/text/charset"
 )
 
-// legacyEncodings are how programs wrote text before UTF-8, and some do still, the most usual first.
+// legacyEncodings returns the text encodings that clients used before UTF-8, and that some still
+// use. The most common comes first.
 func legacyEncodings() []encoding.Encoding {
 	return []encoding.Encoding{
 		charmap.Windows1252, charmap.Windows1250, charmap.Windows1251, charmap.Windows1254, simplifiedchinese.GB18030,
@@ -24,10 +25,12 @@ func legacyEncodings() []encoding.Encoding {
 	}
 }
 
-// candidateDecodings are what somebody may have typed whose program sent s, the most likely first:
-// where it is no UTF-8, the text in the coding in which it makes most sense, and in the usual ones of
-// old; else s itself, the text before it was made UTF-8 twice, and letters in their usual width.
-// There is always one.
+// candidateDecodings returns the strings that a user may have typed if the client sent s, the most
+// likely first. The list is never empty.
+//
+// If s is not valid UTF-8, the candidates are s decoded with the most plausible encoding and then
+// with each common legacy encoding. Otherwise they are s itself, s with a double UTF-8 encoding
+// undone, and s with its characters in normal width.
 func candidateDecodings(s string) (list []string) {
 	add := func(text string, err error) {
 		text = norm.NFC.String(text)
@@ -51,7 +54,8 @@ func candidateDecodings(s string) (list []string) {
 	return list
 }
 
-// passwordCandidates are the readings of a password, and after them those without the spaces at its ends.
+// passwordCandidates returns the candidate decodings of a password, followed by the same strings
+// without leading and trailing spaces.
 func passwordCandidates(password string) []string {
 	list := candidateDecodings(password)
 	for _, text := range list {
@@ -62,7 +66,8 @@ func passwordCandidates(password string) []string {
 	return list
 }
 
-// toUTF8 is a name in UTF-8; one in another coding is taken for the most usual one.
+// toUTF8 converts a name to UTF-8. A name that is not valid UTF-8 is assumed to be in Windows-1252,
+// the most common legacy encoding.
 func toUTF8(name string) string {
 	if utf8.ValidString(name) {
 		return name

@@ -10,8 +10,9 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// FindByName returns the account that a person means by what they typed to log in: the login name,
-// or their own name in any way in which people write it, as long as it is only theirs.
+// FindByName returns the account that a user means by the name typed at login. That is either the
+// login name, or the user's full name in any common spelling, provided that the name fits only one
+// user.
 func FindByName(v circlestate.View, typed string) (circlestate.Account, bool) {
 	if a, ok := v.AccountByName(NormalizeLoginName(typed)); ok {
 		return a, true
@@ -19,10 +20,11 @@ func FindByName(v circlestate.View, typed string) (circlestate.Account, bool) {
 	return fuzzyFindAccount(v, typed, spellingsOf)
 }
 
-// fuzzyFindAccount finds an account by the name of its person. Those whom it suits best count, and
-// of two it is neither's. spell is spellingsOf, or remembers what that said.
+// fuzzyFindAccount finds an account by fuzzy matching of the user's name. Only the best match
+// counts, and a tie matches no account. The spell function is spellingsOf or a cache of its
+// results.
 func fuzzyFindAccount(v circlestate.View, typed string, spell func(string) nameSpellings) (found circlestate.Account, ok bool) {
-	if !utf8.ValidString(typed) { // from a program that is older than UTF-8
+	if !utf8.ValidString(typed) { // sent by a client that predates UTF-8
 		for _, decoded := range candidateDecodings(typed) {
 			if found, ok = fuzzyFindAccount(v, strings.ToValidUTF8(decoded, ""), spell); ok {
 				break
@@ -50,7 +52,8 @@ func fuzzyFindAccount(v circlestate.View, typed string, spell func(string) nameS
 	return found, true
 }
 
-// stripTitles drops what people put before their name: "Frau Dr. Kern" is Kern.
+// stripTitles removes the titles before a name, so that "Frau Dr. Kern" becomes "Kern". It reports
+// whether there were any.
 func stripTitles(typed string) (name string, hadTitle bool) {
 	titles := []string{"mr", "mrs", "ms", "miss", "dr", "prof", "herr", "frau"}
 	words := strings.Fields(typed)
@@ -60,7 +63,8 @@ func stripTitles(typed string) (name string, hadTitle bool) {
 	return strings.Join(words, " "), hadTitle
 }
 
-// stripDomain drops what browsers and Windows put around a name: ADDRESS\name, name@address.
+// stripDomain removes the domain that browsers and Windows add to a name, as in ADDRESS\name and
+// name@address. It returns "" if the name contains a slash.
 func stripDomain(typed string) string {
 	typed = strings.TrimSpace(toUTF8(typed))
 	typed = typed[strings.LastIndexByte(typed, '\\')+1:]
@@ -73,8 +77,8 @@ func stripDomain(typed string) string {
 	return typed
 }
 
-// nameSpellings are the words of a name as it is written, in letters, in letters with umlauts
-// written out, and in those that tell no habits of spelling apart.
+// nameSpellings holds the words of a name in four forms: as written, transliterated to ASCII,
+// transliterated with umlauts spelled out, and with spelling variants folded together.
 type nameSpellings [4][]string
 
 func spellingsOf(name string) nameSpellings {
@@ -82,9 +86,11 @@ func spellingsOf(name string) nameSpellings {
 	return nameSpellings{translit.OriginalWords(name), words, translit.ExpandedUmlautWords(name), foldSpellings(words)}
 }
 
-// spellingVariants are ways to spell the same sound: Sergey, Sergei and Sergej, Jörg, Joerg and Jorg.
+// spellingVariants folds different spellings of the same sound, such as Sergey, Sergei and Sergej,
+// or Jörg, Joerg and Jorg.
 var spellingVariants = strings.NewReplacer("ae", "a", "oe", "o", "ue", "u", "aa", "a", "kh", "h", "ks", "x", "ph", "f", "ou", "u", "y", "i", "j", "i", "w", "v")
 
+// foldSpellings applies spellingVariants to each word and collapses repeated letters.
 func foldSpellings(words []string) (loose []string) {
 	for _, w := range words {
 		loose = append(loose, string(slices.Compact([]byte(spellingVariants.Replace(w)))))
@@ -92,8 +98,9 @@ func foldSpellings(words []string) (loose []string) {
 	return loose
 }
 
-// matchScore tells how surely somebody who types t means the person of that name: 0 is not at
-// all. A whole name goes before a part of one, and an exact way to write it before a loose one.
+// matchScore rates how likely it is that someone who typed t means the user with the given name.
+// Zero means no match. An exact spelling ranks above a loose one, and within each of those a whole
+// name ranks above a part of a name.
 func (t nameSpellings) matchScore(name nameSpellings) int {
 	last := len(t) - 1
 	for i := range last {
@@ -115,13 +122,14 @@ func (t nameSpellings) matchScore(name nameSpellings) int {
 	return 0
 }
 
-// matchesWholeName reports whether two names are the same but for what parts their words.
+// matchesWholeName reports whether two names are equal apart from the separators between their
+// words.
 func matchesWholeName(typed, name []string) bool {
 	return len(typed) > 0 && strings.Join(typed, "") == strings.Join(name, "")
 }
 
-// matchesPartOfName reports whether all that was typed are words of a name, in any order, some perhaps
-// as a first letter or without a space between them.
+// matchesPartOfName reports whether all typed words are words of the name, in any order. Some of
+// them may be initials, or may be run together without a space.
 func matchesPartOfName(typed, name []string) bool {
 	matchedWord := false
 	for _, w := range typed {
@@ -136,7 +144,8 @@ func matchesPartOfName(typed, name []string) bool {
 	return matchedWord
 }
 
-// isConcatenationOf reports whether a word is made of words of a name, in their order.
+// isConcatenationOf reports whether w is a concatenation of words of the name, in their original
+// order.
 func isConcatenationOf(w string, name []string) bool {
 	if w == "" {
 		return true
@@ -149,13 +158,14 @@ func isConcatenationOf(w string, name []string) bool {
 	return false
 }
 
-// spellingCache spares the work of spelling the same names at each login.
+// spellingCache avoids recomputing the spellings of the same names at every login.
 type spellingCache struct {
-	mu      sync.Mutex // guards names
+	mu      sync.Mutex // guards entries
 	entries map[string]nameSpellings
 }
 
-// maxCachedSpellings bounds a memory: two names of each account, and some that changed.
+// maxCachedSpellings bounds a spellingCache. It allows for two names per account, and for some
+// names that have since changed.
 const maxCachedSpellings = 3 * circlestate.MaxAccounts
 
 func (m *spellingCache) get(name string) nameSpellings {

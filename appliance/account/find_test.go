@@ -13,7 +13,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// addUsers adds people with a login name and a name of their own.
+// addUsers adds one account for each pair of a login name and a full name.
 func (w *testEnv) addUsers(names ...[2]string) {
 	w.t.Helper()
 	for _, n := range names {
@@ -25,7 +25,7 @@ func (w *testEnv) addUsers(names ...[2]string) {
 	}
 }
 
-// TestFindByName_AcceptsUnambiguousSpellings: as long as it is only theirs.
+// A user can log in with any spelling of their name, provided that it fits no other user.
 func TestFindByName_AcceptsUnambiguousSpellings(t *testing.T) {
 	w := newTestEnv(t)
 	w.addUsers([2]string{"anna.kern", "Anna Kern"}, [2]string{"anna-lena.weiss", "Anna-Lena Weiß"}, [2]string{"zoe.muller", "Zoë Müller"},
@@ -67,7 +67,7 @@ func TestFindByName_AcceptsUnambiguousSpellings(t *testing.T) {
 	}
 }
 
-// TestThrottle_CountsAllSpellingsOfName: they count by the account.
+// Guesses are counted per account, so other spellings of the name do not allow more guesses.
 func TestThrottle_CountsAllSpellingsOfName(t *testing.T) {
 	w := newTestEnv(t)
 	w.addUsers([2]string{"anna.kern", "Anna Kern"})
@@ -86,7 +86,7 @@ func TestThrottle_CountsAllSpellingsOfName(t *testing.T) {
 	}
 }
 
-// TestVerifyPassword_AcceptsOtherEncodings: the same characters are the same password.
+// The same characters are the same password, whichever encoding the client uses.
 func TestVerifyPassword_AcceptsOtherEncodings(t *testing.T) {
 	h := newFastHasher()
 	encodeWith := func(c encoding.Encoding, s string) string {

@@ -9,20 +9,23 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// When two circles become one, a login name may be taken. Who brought it gets another, and goes on with
-// the old one, too: browsers and programs have it saved. The password tells which of the two is meant.
+// When two circles merge, a login name may already be taken. The incoming user then gets a new
+// login name, but can also keep using the old one, because browsers and clients have saved it. The
+// password determines which of the two users is meant.
 
-// loginCandidates returns whom a login name stands for, if it was somebody's before their circle came; else nil.
+// loginCandidates returns the accounts that a login name may refer to, if some user had that name
+// before a circle merge. Otherwise it returns nil.
 func (a *Authenticator) loginCandidates(typed string) (candidates []circlestate.Account) {
 	name := NormalizeLoginName(stripDomain(typed))
-	_ = a.readCircleState(func(v circlestate.View) { candidates = v.AccountsForLogin(name, a.cfg.Key.BoxID()) }) // whoever looks next is told
+	_ = a.readCircleState(func(v circlestate.View) { candidates = v.AccountsForLogin(name, a.cfg.Key.BoxID()) }) // the next read of the circle state reports the error
 	if len(candidates) == 1 && candidates[0].Name == name {
 		return nil
 	}
 	return candidates
 }
 
-// RenamedLogins returns the login names of now of those who had this one before their circle came.
+// RenamedLogins returns the current login names of the users who had the given login name before a
+// circle merge.
 func (a *Authenticator) RenamedLogins(name string) (logins []string) {
 	for _, p := range a.loginCandidates(name) {
 		if p.Name != name {
@@ -32,17 +35,21 @@ func (a *Authenticator) RenamedLogins(name string) (logins []string) {
 	return logins
 }
 
-// loginPrecedence says whom a name opens where two have the same password, too.
+// loginPrecedence selects which account an ambiguous login name refers to if both accounts also
+// have the same password.
 type loginPrecedence int
 
 const (
-	// preferCurrentOwner is for people, who can read a page: who has the name now gets their own account at every box.
+	// preferCurrentOwner gives the user who currently has the name their own account on every box.
+	// It is for interactive logins, where the user can see on the page which account is open.
 	preferCurrentOwner loginPrecedence = iota
-	// preferOriginalOwner is for programs, which must not go on with another's files: whom it always meant at this box.
+	// preferOriginalOwner selects the account that the name has always referred to on this box. It
+	// is for clients, which must not continue with another user's files.
 	preferOriginalOwner
 )
 
-// authenticate finds the account and checks its own password.
+// authenticate finds the account that name refers to and checks its account password. If the name
+// is ambiguous after a circle merge, it tries each candidate.
 func (a *Authenticator) authenticate(ctx context.Context, name, password string, precedence loginPrecedence) (circlestate.Account, error) {
 	if len(name) > maxPasswordBytes {
 		return circlestate.Account{}, ErrWrongCredentials
@@ -68,7 +75,9 @@ func (a *Authenticator) authenticate(ctx context.Context, name, password string,
 	return circlestate.Account{}, lastErr
 }
 
-// ConfirmPassword checks, by a login such as Authenticator.Login, that a password is that of whoever has the session, and not a namesake's.
+// ConfirmPassword uses a login function such as [Authenticator.Login] to check that password
+// belongs to the session's user. It rejects the password of another user who shares the login name
+// after a circle merge.
 func (s Session) ConfirmPassword(ctx context.Context, login func(ctx context.Context, name, password string) (string, Session, error), password string) error {
 	_, opened, err := login(ctx, s.LoginName, password)
 	if err == nil && opened.Account != s.Account {
@@ -77,7 +86,8 @@ func (s Session) ConfirmPassword(ctx context.Context, login func(ctx context.Con
 	return err
 }
 
-// candidateWithAppPassword returns which of those whom a name stands for has the password of a device.
+// candidateWithAppPassword returns the account that has the given app password, among the accounts
+// that an ambiguous login name may refer to.
 func (a *Authenticator) candidateWithAppPassword(name, secret string) (ident.AccountID, error) {
 	if len(name) <= maxPasswordBytes {
 		for _, p := range a.loginCandidates(name) {

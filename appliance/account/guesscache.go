@@ -5,20 +5,20 @@ import (
 	"time"
 )
 
-// How long the answer to a guess is remembered, and how many answers. A wrong
-// guess is remembered longer: a program that was not told of a new password
-// repeats the old one for hours, and must not lock its person out.
+// These constants set how long the result of a password guess is cached, and how many results are
+// cached. A wrong guess is cached longer. A client that was not given the new password repeats the
+// old one for hours, and must not lock its user out.
 const (
 	correctGuessTTL  = 10 * time.Minute
 	wrongGuessTTL    = time.Hour
 	maxCachedGuesses = 256
 )
 
-// guessCache remembers guesses by a keyed hash of them.
+// guessCache caches the results of password guesses under a keyed hash of each guess.
 type guessCache struct {
 	now func() time.Time
 
-	mu      sync.Mutex // guards list
+	mu      sync.Mutex // guards entries
 	entries map[[32]byte]guessResult
 }
 
@@ -41,7 +41,7 @@ func (v *guessCache) get(key [32]byte) (correct, ok bool) {
 	return found.correct, true
 }
 
-// put remembers a verdict; when there is no room the one that ends first goes.
+// put caches a result. If the cache is full, put evicts the entry that expires first.
 func (v *guessCache) put(key [32]byte, correct bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

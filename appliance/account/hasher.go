@@ -14,38 +14,41 @@ import (
 	"redhen/provision/wire"
 )
 
-// MaxHashMemoryKiB is the most memory of one hash, in KiB: 19 MiB (OWASP's second choice
-// for argon2id). A board of 512 MB bears two at once.
+// MaxHashMemoryKiB is the most memory that one hash may use, in KiB. The value is 19 MiB, OWASP's
+// second recommended configuration for argon2id. A board with 512 MB can run two such hashes at
+// once.
 const MaxHashMemoryKiB = 19 << 10
 
 const (
 	maxConcurrentHashes = 2
-	maxQueuedHashes     = 32 // waiting or hashing
+	maxQueuedHashes     = 32 // includes both waiting and running hashes
 	maxRecordSize       = 512
 	saltSize            = 16
 	hashSize            = 32
 	recordFormatVersion = 1
 )
 
-// ErrInvalidRecord says that a stored record cannot be read, or asks for more time or
-// memory than we give.
+// ErrInvalidRecord means that a stored record cannot be decoded, or demands more time or memory
+// than the limits allow.
 var ErrInvalidRecord = errors.New("account: unreadable record")
 
-// HashCost is what one hash takes. The zero value means two passes over MaxHashMemoryKiB.
+// HashCost sets the time and memory that one hash takes. The zero value means two passes over
+// MaxHashMemoryKiB.
 type HashCost struct {
 	Passes    uint32
 	MemoryKiB uint32 // KiB
 }
 
-// Hasher turns passwords into keys by argon2id (RFC 9106): at most two at once,
-// 32 in line. It is safe for concurrent use.
+// Hasher derives keys from passwords with argon2id (RFC 9106). It runs at most two hashes at once
+// and admits at most 32 to its queue. It is safe for concurrent use.
 type Hasher struct {
 	cost       HashCost
 	runSlots   chan struct{}
 	queueSlots chan struct{}
 }
 
-// NewHasher returns a Hasher whose new records have the given cost; old ones keep theirs.
+// NewHasher returns a Hasher that creates records with the given cost. Existing records keep their
+// own cost.
 func NewHasher(c HashCost) *Hasher {
 	if c.Passes == 0 {
 		c.Passes = 2
@@ -56,7 +59,7 @@ func NewHasher(c HashCost) *Hasher {
 	return &Hasher{cost: c, runSlots: make(chan struct{}, maxConcurrentHashes), queueSlots: make(chan struct{}, maxQueuedHashes)}
 }
 
-// kdfParams says how a key was made from a password.
+// kdfParams holds the argon2id parameters with which a key was derived from a password.
 type kdfParams struct {
 	Passes    uint32 `cbor:"1,keyasint"`
 	MemoryKiB uint32 `cbor:"2,keyasint"` // KiB
@@ -78,7 +81,8 @@ func (h *Hasher) newKDFParams() kdfParams {
 	return k
 }
 
-// deriveKey returns 32 bytes for a password as it was set. It fails with ErrHasherBusy or ctx's error, before any work.
+// deriveKey derives 32 bytes from a password, without trying other encodings of it. It fails only
+// before hashing starts, with ErrHasherBusy or the error of ctx.
 func (h *Hasher) deriveKey(ctx context.Context, k kdfParams, password string) ([]byte, error) {
 	select {
 	case h.queueSlots <- struct{}{}:
@@ -93,14 +97,15 @@ func (h *Hasher) deriveKey(ctx context.Context, k kdfParams, password string) ([
 	}
 	defer func() { <-h.runSlots }()
 	if k.MemoryKiB == MaxHashMemoryKiB {
-		// Taken back at once: the collector would count it as needed, and let the heap grow by twice as much.
+		// Reclaim the memory at once. Otherwise the garbage collector would count it as live, and
+		// let the heap grow by twice that amount.
 		defer runtime.GC()
 	}
-	// The same characters may be typed composed or not (RFC 8265 §4.2.2).
+	// The same characters may be typed in composed or decomposed form (RFC 8265 §4.2.2).
 	return argon2.IDKey(norm.NFC.Bytes([]byte(password)), k.Salt, k.Passes, k.MemoryKiB, k.Threads, hashSize), nil
 }
 
-// passwordRecord is what an account's Password holds.
+// passwordRecord is the stored form of an account password in a [circlestate.Account].
 type passwordRecord struct {
 	Format uint8     `cbor:"1,keyasint"`
 	KDF    kdfParams `cbor:"2,keyasint"`
@@ -127,7 +132,7 @@ func decodeRecord(b []byte, r any) error {
 	return nil
 }
 
-// HashPassword makes the record of a password, for an account's Password.
+// HashPassword hashes a password and returns the encoded record to store in the account.
 func (h *Hasher) HashPassword(ctx context.Context, password string) ([]byte, error) {
 	k := h.newKDFParams()
 	sum, err := h.deriveKey(ctx, k, password)
@@ -137,9 +142,10 @@ func (h *Hasher) HashPassword(ctx context.Context, password string) ([]byte, err
 	return wire.MustMarshal(passwordRecord{recordFormatVersion, k, sum}), nil
 }
 
-// VerifyPassword reports whether the password is the one of the record, in constant time. One that a
-// program sent in another coding is tried in each that it may be in; how many that are
-// tells nothing of the record. So is one without the spaces around it, which phones add.
+// VerifyPassword reports whether the password matches the record, comparing in constant time. A
+// password that a client sent in another encoding is tried in each encoding that it might be in.
+// The number of those attempts reveals nothing about the record. The password is also tried without
+// the surrounding spaces that phones add.
 func (h *Hasher) VerifyPassword(ctx context.Context, record []byte, password string) (bool, error) {
 	r, err := decodePasswordRecord(record)
 	if err != nil {
@@ -157,7 +163,8 @@ func (h *Hasher) VerifyPassword(ctx context.Context, record []byte, password str
 	return false, nil
 }
 
-// newDummyRecord is checked where there is no account, so that this costs the same.
+// newDummyRecord returns a record that no password matches. It is checked when an account does not
+// exist, so that the check takes the same time.
 func (h *Hasher) newDummyRecord() []byte {
 	r := passwordRecord{recordFormatVersion, h.newKDFParams(), make([]byte, hashSize)}
 	rand.Read(r.Hash)

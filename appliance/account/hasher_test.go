@@ -27,9 +27,9 @@ func TestHasher_VerifiesPasswordRecords(t *testing.T) {
 	}
 	for typed, want := range map[string]bool{
 		"zwölf Hühner":             true,
-		"zwo\u0308lf Hu\u0308hner": true, // typed decomposed
+		"zwo\u0308lf Hu\u0308hner": true, // typed in decomposed form
 		"zwölf hühner":             false,
-		" zwölf Hühner ":           true, // as phones add them
+		" zwölf Hühner ":           true, // phones add such spaces
 		"zwölfHühner":              false,
 		"   ":                      false,
 		"":                         false,
@@ -44,7 +44,7 @@ func TestHasher_VerifiesPasswordRecords(t *testing.T) {
 	}
 }
 
-// What a box of the first release stored must be read for ever.
+// A record that the first release stored must always remain readable.
 func TestPasswordRecord_Golden(t *testing.T) {
 	const golden = "a3010102a401020218400301045000000000000000000000000000000000035820" +
 		"c84d1d86c6cf014783a7847683483263e485a5b01a3ca5a9befc1eca4fd9b9a2"
@@ -72,7 +72,7 @@ func TestHasher_LimitsConcurrencyAndQueue(t *testing.T) {
 		h := newFastHasher()
 		ctx, cancel := context.WithCancel(t.Context())
 		h.runSlots <- struct{}{}
-		h.runSlots <- struct{}{} // two hashes are under way
+		h.runSlots <- struct{}{} // simulates two running hashes
 		results := make(chan error, maxQueuedHashes)
 		for range maxQueuedHashes {
 			go func() {

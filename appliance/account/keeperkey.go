@@ -13,9 +13,10 @@ import (
 	"redhen/provision/wire"
 )
 
-// sealedKeeperKey is what an account's SealedKey holds: the seed of the keeper's key,
-// under XChaCha20-Poly1305 and a key made from the password. The public half is
-// bound to it, so that a sealed key cannot be put into another account.
+// sealedKeeperKey is the stored form of a keeper's private key in a [circlestate.Account]. The seed
+// of the key is encrypted with XChaCha20-Poly1305, under a key derived from the password. The
+// public key is authenticated as additional data, so that a sealed key cannot be moved to another
+// account.
 type sealedKeeperKey struct {
 	Format     uint8     `cbor:"1,keyasint"`
 	KDF        kdfParams `cbor:"2,keyasint"`
@@ -26,7 +27,7 @@ type sealedKeeperKey struct {
 
 const additionalDataPrefix = "redhen keeper key\x00"
 
-// NewKeeperKey draws a keeper's key and seals it with the password.
+// NewKeeperKey generates a keeper key and encrypts it with the password.
 func (h *Hasher) NewKeeperKey(ctx context.Context, password string) (public ed25519.PublicKey, sealed []byte, err error) {
 	key, err := ident.NewKey(nil)
 	if err != nil {
@@ -66,14 +67,15 @@ func decodeSealedKey(b []byte) (s sealedKeeperKey, err error) {
 	return s, s.KDF.validate()
 }
 
-// DecryptKeeperKey opens what NewKeeperKey sealed. ErrWrongCredentials says that the password is
-// another. Nothing slows down guessing here: for people there is Authenticator.UnlockKeeperKey.
+// DecryptKeeperKey decrypts a key that NewKeeperKey has sealed. It returns ErrWrongCredentials if
+// the password is wrong. It does not throttle guesses, so use [Authenticator.UnlockKeeperKey] for
+// passwords that users enter.
 func (h *Hasher) DecryptKeeperKey(ctx context.Context, sealed []byte, password string) (key ident.Key, err error) {
 	s, err := decodeSealedKey(sealed)
 	if err != nil {
 		return ident.Key{}, err
 	}
-	for _, candidate := range passwordCandidates(password) { // as Check does
+	for _, candidate := range passwordCandidates(password) { // the same candidates as in VerifyPassword
 		if key, err = h.decryptWithPassword(ctx, s, candidate); !errors.Is(err, ErrWrongCredentials) {
 			break
 		}
@@ -101,7 +103,7 @@ func (h *Hasher) decryptWithPassword(ctx context.Context, s sealedKeeperKey, pas
 	return key, nil
 }
 
-// ReencryptKeeperKey seals a key again, with another password.
+// ReencryptKeeperKey decrypts a keeper key with the old password and encrypts it with the new one.
 func (h *Hasher) ReencryptKeeperKey(ctx context.Context, sealed []byte, old, password string) ([]byte, error) {
 	key, err := h.DecryptKeeperKey(ctx, sealed, old)
 	if err != nil {

@@ -108,8 +108,8 @@ func TestResetPassword_DiscardsKeeperKey(t *testing.T) {
 	}
 }
 
-// Who keeps no box gets a key with every password that is set without one: there is
-// none to lose, and a box may come.
+// A user who keeps no box gets a new keeper key at every password reset. The roster does not depend
+// on the old key, and the user may add a box later.
 func TestResetPassword_GeneratesKeyForNonKeeper(t *testing.T) {
 	w := newTestEnv(t)
 	a := w.authenticatorOnBox(1)
@@ -133,7 +133,7 @@ func TestResetPassword_GeneratesKeyForNonKeeper(t *testing.T) {
 	}
 }
 
-// Guesses at a keeper's key count like those at the login page.
+// Guesses that try to unlock a keeper key are throttled like guesses on the login page.
 func TestUnlockKeeperKey_ThrottlesGuesses(t *testing.T) {
 	w := newTestEnv(t)
 	a := w.authenticatorOnBox(1)

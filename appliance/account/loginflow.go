@@ -14,30 +14,34 @@ import (
 )
 
 const (
-	// LoginFlowLifetime is how long a person has to answer an app that knocks.
+	// LoginFlowLifetime is how long a user has to approve an app's login request.
 	LoginFlowLifetime = 20 * time.Minute
-	// appPasswordCollectWindow is how long after that answer the app can collect its password.
+	// appPasswordCollectWindow is how long after the approval the app can collect its password.
 	appPasswordCollectWindow = 10 * time.Minute
-	// maxLoginFlowClockSkew is how far the date of the box that made a link may be ahead.
+	// maxLoginFlowClockSkew is how far the clock of the box that created a link may be ahead.
 	maxLoginFlowClockSkew = 5 * time.Minute
 )
 
-// LoginFlow is an app that asks to be let in, by the "login flow v2" of Nextcloud's developer manual.
+// LoginFlow is an app's request to log in, following "Login flow v2" in Nextcloud's developer
+// manual.
 //
-// No box remembers one, so the app and the browser may be at different houses, and any of them
-// may restart. The app gets a token from which its password follows by a hash: the token is as
-// secret as that password. The browser gets a link that has only what checks the password. A
-// person's yes stores that as a device of theirs, and the app collects at any box whose it is.
+// No box stores the request, so the app and the browser may use different houses, and any box may
+// restart. The app gets a token from which its password is derived by hashing, so the token is as
+// secret as the password. The browser gets a link that contains only a hash with which to verify
+// the password. When the user approves, that hash is stored as one of the user's app passwords. The
+// app can then ask any box which account the password belongs to.
 //
-// The link is not signed: anybody may knock, under any name, and so gains nothing by forging one.
+// The link is not signed. Anyone may start a login flow under any name, so forging a link gains
+// nothing.
 type LoginFlow struct {
-	AppName string // see AppName
+	AppName string // see [AppName]
 	Expires time.Time
 
-	passwordHash [32]byte // of the password
+	passwordHash [32]byte // hash of the app password
 }
 
-// StartLoginFlow begins a log-in for the app that sends this User-Agent. Both texts can stand in an address.
+// StartLoginFlow starts a login for the app that sends the given User-Agent. It returns the token
+// for the app and the link text for the browser. Both are safe to use in a URL.
 func (a *Authenticator) StartLoginFlow(userAgent string) (token, link string) {
 	token = rand.Text() + rand.Text()
 	passwordHash := hashAppPassword(appPasswordFromToken(token))
@@ -50,7 +54,8 @@ func appPasswordFromToken(token string) string {
 	return formatAppPassword(sum[:])
 }
 
-// ParseLoginFlow reads the text of a link. The errors are ErrCodeMalformed, and ErrCodeExpired with what it says.
+// ParseLoginFlow decodes the text of a link. It returns ErrCodeMalformed for an invalid link. For
+// an expired link it returns ErrCodeExpired together with the decoded flow.
 func (a *Authenticator) ParseLoginFlow(link string) (k LoginFlow, err error) {
 	const nameOffset = sha256.Size + 4
 	b, err := base64.RawURLEncoding.Strict().DecodeString(link)
@@ -67,26 +72,28 @@ func (a *Authenticator) ParseLoginFlow(link string) (k LoginFlow, err error) {
 	return k, nil
 }
 
-// isValidAppName reports whether AppName could have made a name.
+// isValidAppName reports whether [AppName] could have returned name.
 func isValidAppName(name string) bool {
 	return name == sanitizeText(name) && name == truncateWithEllipsis(name, maxAppNameLen+len(" ()"))
 }
 
-// ID is the same for all links that would let in the same password.
+// ID returns an identifier that is the same for all links that authorize the same password.
 func (k LoginFlow) ID() [16]byte {
 	sum := sha256.Sum256(append([]byte("redhen knock\x00"), k.passwordHash[:]...))
 	return [16]byte(sum[:])
 }
 
-// AppPassword is what lets the app in. It serves Basic alone: Digest needs the password itself.
+// AppPassword returns the app password entry that admits the app. The entry supports only Basic
+// authentication, because Digest hashes can be computed only from the password itself.
 func (k LoginFlow) AppPassword() circlestate.AppPassword {
 	id := k.ID()
 	r := appPasswordRecord{Format: recordFormatVersion, PasswordHash: k.passwordHash}
 	return circlestate.AppPassword{ID: hex.EncodeToString(id[:8]), Name: k.AppName, PasswordRecord: wire.MustMarshal(r)}
 }
 
-// CollectAppPassword returns what the app with this token logs in with: in the minutes after a person's
-// yes, and once at this box. Until then, and ever after, the error is ErrUnknownAccount.
+// CollectAppPassword returns the login name and the app password for the app that has the token. It
+// succeeds only within appPasswordCollectWindow of the user's approval, and only once on this box.
+// At any other time it returns ErrUnknownAccount.
 func (a *Authenticator) CollectAppPassword(token string) (login, password string, err error) {
 	password = appPasswordFromToken(strings.TrimSpace(token))
 	var device circlestate.AppPassword

@@ -11,14 +11,16 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// maxSessionID bounds the numbers of sessions; as milliseconds it is 70 minutes.
+// maxSessionID is the highest session ID. Read as milliseconds, it is 70 minutes.
 const maxSessionID = 1 << 22
 
-// sessionID tells a session from the others of its account, and stays when it is renewed: a
-// log-out also ends what a copy of the token has become. It is no secret.
+// sessionID returns the number that distinguishes a session from the other sessions of its account.
+// The ID does not change when the session is renewed, so a logout also ends any token that was
+// renewed from a copy. The ID is not secret.
 //
-// Boxes of level 1 refuse a token with one more field, so the number is the milliseconds by which
-// the token ends before SessionLifetime. Their own tokens end on the dot, and are numbered by a hash.
+// Boxes at format level 1 reject a token with an additional field. The ID is therefore encoded as
+// the number of milliseconds by which the token's lifetime falls short of SessionLifetime. The
+// tokens of those boxes have exactly the full lifetime, and their ID is derived from a hash.
 func (c sessionClaims) sessionID() uint32 {
 	if shortfall := SessionLifetime.Milliseconds() - (c.Expires - c.Issued); 0 < shortfall && shortfall <= maxSessionID {
 		return uint32(shortfall)
@@ -27,7 +29,8 @@ func (c sessionClaims) sessionID() uint32 {
 	return 1 + binary.BigEndian.Uint32(sum[:])%maxSessionID
 }
 
-// newSessionID draws the number of a new session: not that of one which was ended.
+// newSessionID returns a random ID for a new session. It avoids the IDs of sessions that were
+// logged out.
 func (a *Authenticator) newSessionID(id ident.AccountID) (n uint32) {
 	for range 4 {
 		n = 1 + rand.Uint32N(maxSessionID)
@@ -39,12 +42,13 @@ func (a *Authenticator) newSessionID(id ident.AccountID) (n uint32) {
 	return n
 }
 
-// Logout ends the session of a token, and no other: here at once, whatever the clock of this
-// box makes of the token. False says that other boxes hear of it only when they are in reach.
+// Logout ends the session of a token, and no other session. On this box the logout takes effect at
+// once, even if this box's clock makes the token look invalid. A false result means that the other
+// boxes learn of the logout only when they become reachable.
 func (a *Authenticator) Logout(ctx context.Context, token string) (everywhere bool) {
 	c, err := decodeToken(token)
 	if err != nil || !a.isCircleBox(c.IssuingBox) {
-		return true // it opens nothing
+		return true // the token is not valid anywhere
 	}
 	return a.cfg.Revocations.Revoke(ctx, c.Account, c.sessionID(), a.cfg.CircleTime())
 }

@@ -15,23 +15,23 @@ import (
 )
 
 const (
-	// MinPasswordLen is the least number of characters of a password.
+	// MinPasswordLen is the minimum number of characters in a password.
 	MinPasswordLen   = 8
 	maxPasswordBytes = 1024 // bytes
 )
 
-// Errors of the rules for names and passwords.
+// Errors for names and passwords that break the rules.
 var (
-	// ErrInvalidLoginName says that a text cannot be a login name.
+	// ErrInvalidLoginName means that the text is not a valid login name.
 	ErrInvalidLoginName = errors.New("account: a login name has 1 to 32 of a–z, 0–9, dot, dash and underscore, and begins and ends with a letter or digit")
-	// ErrReservedLoginName says that the name means something else in addresses.
+	// ErrReservedLoginName means that the name has another meaning in URLs.
 	ErrReservedLoginName = errors.New("account: that name is not to be had")
-	// ErrWeakPassword says that a password is too short or known to all.
+	// ErrWeakPassword means that a password is too short or too well known.
 	ErrWeakPassword = errors.New("account: a password needs 8 characters or more, and not the first ones that everybody tries")
 )
 
-// CheckLoginName refuses what cannot be a login name: the directory's rules, and names
-// that stand for something else in addresses and logs.
+// CheckLoginName returns an error if name cannot be a login name. It applies the rules of the
+// circle state, and rejects names that have another meaning in URLs and logs.
 func CheckLoginName(name string) error {
 	if circlestate.CheckName(name) != nil {
 		return ErrInvalidLoginName
@@ -43,8 +43,9 @@ func CheckLoginName(name string) error {
 	return nil
 }
 
-// NormalizeLoginName returns a typed login name as it is stored: without spaces at its ends and what
-// nobody sees, in letters of usual width, in lower case. What it returns may still be no login name.
+// NormalizeLoginName converts a typed login name to its stored form. It removes surrounding spaces
+// and invisible characters, and converts the rest to normal width and lower case. The result is not
+// necessarily a valid login name.
 func NormalizeLoginName(typed string) string {
 	return strings.ToLower(strings.TrimSpace(norm.NFKC.String(strings.Map(func(r rune) rune {
 		if unicode.Is(unicode.Cf, r) {
@@ -56,9 +57,9 @@ func NormalizeLoginName(typed string) string {
 
 const maxLoginNameLen = 32 // bytes
 
-// SuggestLoginName makes a login name from the name of a person: "Zoë Müller" gives zoe.muller. A
-// name that nobody here can write out gets a short one, always the same. It returns "" for
-// an empty name.
+// SuggestLoginName derives a login name from a person's name. For example, "Zoë Müller" gives
+// zoe.muller. A name that cannot be transliterated gets a short substitute, which is always the
+// same for that name. An empty name gives "".
 func SuggestLoginName(fullName string) string {
 	name := translit.LoginName(fullName)
 	if errors.Is(CheckLoginName(name), ErrReservedLoginName) {
@@ -67,7 +68,7 @@ func SuggestLoginName(fullName string) string {
 	return name
 }
 
-// UnusedLoginName is SuggestLoginName, with a number when the name is taken.
+// UnusedLoginName is like SuggestLoginName, but appends a number if the name is taken.
 func UnusedLoginName(fullName string, taken func(login string) bool) string {
 	name := SuggestLoginName(fullName)
 	for n := 2; name != "" && taken(name); n++ {
@@ -77,9 +78,9 @@ func UnusedLoginName(fullName string, taken func(login string) bool) string {
 	return name
 }
 
-// CheckNewPassword refuses a password that is too short or too long, the login
-// name, one character repeated, one of the first that everybody tries, or of the
-// shape of a device password.
+// CheckNewPassword returns ErrWeakPassword if the password is too short or too long, equals the
+// login name, repeats a single character, is one of the most common passwords, or has the format of
+// an app password.
 func CheckNewPassword(name, password string) error {
 	_, isAppPassword := normalizeAppPassword(password)
 	first, _ := utf8.DecodeRuneInString(password)

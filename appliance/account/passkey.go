@@ -16,31 +16,34 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// ErrInvalidPasskey says that what a browser sent is no passkey of the account, or came too late.
+// ErrInvalidPasskey means that the browser's response does not match a passkey of the account, or
+// arrived too late.
 var ErrInvalidPasskey = errors.New("account: that passkey does not fit")
 
 const (
 	passkeySignaturePurpose = "redhen passkey"
 	passkeyChallengeTTL     = 5 * time.Minute
-	maxChallengeStateSize   = 4 << 10 // bytes of what a browser keeps meanwhile
+	maxChallengeStateSize   = 4 << 10 // bytes of challenge state that the browser holds
 )
 
-// PasskeyAuthenticator are keys that phones and computers keep for a person (WebAuthn level 3). They
-// hold for one name, the circle's: any box of it may ask, and any other may judge the
-// answer, since what was asked travels with the browser, signed by the box that asked.
-// The counter of uses is not kept: it would need the circle at every log-in, and passkeys
-// that live in several machines have none.
+// PasskeyAuthenticator registers and verifies passkeys, which are keys that phones and computers
+// store for a user (WebAuthn Level 3). A passkey is valid for one host name, the circle's public
+// name. Any box may issue a challenge and any other box may verify the response, because the
+// browser carries the challenge, signed by the box that issued it.
+//
+// The signature counter is not stored. Storing it would require the circle to be reachable at every
+// login, and passkeys that are synced between machines have no counter.
 type PasskeyAuthenticator struct {
 	auth           *Authenticator
-	usedChallenges *replayGuard // challenges that were answered here
+	usedChallenges *replayGuard // the challenges that were answered on this box
 }
 
-// NewPasskeyAuthenticator returns what judges passkeys.
+// NewPasskeyAuthenticator returns a new PasskeyAuthenticator for the same accounts.
 func (auth *Authenticator) NewPasskeyAuthenticator() *PasskeyAuthenticator {
 	return &PasskeyAuthenticator{auth: auth, usedChallenges: newReplayGuard(auth.cfg.CircleTime)}
 }
 
-// webauthnUser is an account as the library sees it.
+// webauthnUser adapts an account to the User interface of the WebAuthn library.
 type webauthnUser struct{ circlestate.Account }
 
 var _ webauthn.User = webauthnUser{}
@@ -64,7 +67,8 @@ func (p webauthnUser) WebAuthnCredentials() (list []webauthn.Credential) {
 	return list
 }
 
-// newWebAuthn is the circle as browsers see it: one name, and those of its houses.
+// newWebAuthn configures the WebAuthn library with the circle as the relying party. Browsers see
+// one name for the circle, and the origins include the names of its houses.
 func newWebAuthn(name, circle string, origins []string) (*webauthn.WebAuthn, error) {
 	w, err := webauthn.New(&webauthn.Config{RPID: name, RPDisplayName: circle, RPOrigins: origins})
 	if err != nil {
@@ -73,18 +77,19 @@ func newWebAuthn(name, circle string, origins []string) (*webauthn.WebAuthn, err
 	return w, nil
 }
 
-// RelyingParty is whom a passkey is for.
+// RelyingParty describes the circle as a WebAuthn relying party, the site for which a passkey is
+// valid.
 type RelyingParty struct {
-	Domain      string   // the circle's public name
-	DisplayName string   // what it is called
-	Origins     []string // where its pages are, such as https://hens.dedyn.io
+	Domain      string   // the circle's public host name
+	DisplayName string   // the circle's display name
+	Origins     []string // the origins of the web UI, such as https://hens.dedyn.io
 }
 
 func (p RelyingParty) webAuthn() (*webauthn.WebAuthn, error) {
 	return newWebAuthn(p.Domain, p.DisplayName, p.Origins)
 }
 
-// challengeState is what a browser keeps between question and answer.
+// challengeState is the signed data that a browser holds between a challenge and its response.
 type challengeState struct {
 	IssuingBox  ident.BoxID `cbor:"1,keyasint"`
 	Ceremony    string      `cbor:"2,keyasint"` // "register" or "login"
@@ -101,13 +106,13 @@ func (p *PasskeyAuthenticator) signChallenge(ceremony string, s *webauthn.Sessio
 	return base64.RawURLEncoding.EncodeToString(append(b, p.auth.cfg.Key.Sign(passkeySignaturePurpose, b)...)), nil
 }
 
-// verifiedChallenge is what was asked, and until when it may be answered.
+// verifiedChallenge is a verified challenge and the deadline for the response.
 type verifiedChallenge struct {
 	webauthn.SessionData
 	expires time.Time
 }
 
-// verifyChallenge reads what some box of the circle asked.
+// verifyChallenge verifies and decodes the challenge state that some box of the circle has signed.
 func (p *PasskeyAuthenticator) verifyChallenge(ceremony, state string) (s verifiedChallenge, err error) {
 	if len(state) > maxChallengeStateSize {
 		return s, ErrInvalidPasskey
@@ -136,14 +141,15 @@ func (p *PasskeyAuthenticator) verifyChallenge(ceremony, state string) (s verifi
 	return s, nil
 }
 
-// consumeChallenge reports whether a question is answered for the first time. Only right answers
-// count: wrong ones cost a stranger nothing, and would leave no room.
+// consumeChallenge marks a challenge as answered and reports whether this was its first use. Call
+// it only for valid responses. Invalid responses cost an attacker nothing, and would fill the
+// replay guard.
 func (p *PasskeyAuthenticator) consumeChallenge(s verifiedChallenge) bool {
 	return p.usedChallenges.tryUse(s.Challenge, s.expires)
 }
 
-// BeginRegistration asks a browser for a passkey of an account: options are JSON for
-// navigator.credentials.create, kept goes back to Registered.
+// BeginRegistration starts the registration of a passkey for an account. The options are JSON for
+// navigator.credentials.create. The caller must pass state to FinishRegistration.
 func (p *PasskeyAuthenticator) BeginRegistration(rp RelyingParty, id ident.AccountID) (options []byte, state string, err error) {
 	acc, err := p.auth.accountByID(id)
 	if err != nil {
@@ -177,7 +183,7 @@ func (p *PasskeyAuthenticator) encodeChallenge(ceremony string, options any, s *
 	return raw, state, nil
 }
 
-// FinishRegistration judges the answer of a browser, and returns the passkey to be added.
+// FinishRegistration verifies the browser's response and returns the change that adds the passkey.
 func (p *PasskeyAuthenticator) FinishRegistration(rp RelyingParty, id ident.AccountID, state string, response []byte, name string) (circlestate.AddPasskey, error) {
 	acc, err := p.auth.accountByID(id)
 	if err != nil {
@@ -207,7 +213,8 @@ func (p *PasskeyAuthenticator) FinishRegistration(rp RelyingParty, id ident.Acco
 	}}, nil
 }
 
-// BeginLogin asks a browser who it is: options are JSON for navigator.credentials.get.
+// BeginLogin starts a passkey login for a user who is not known yet. The options are JSON for
+// navigator.credentials.get. The caller must pass state to FinishLogin.
 func (p *PasskeyAuthenticator) BeginLogin(rp RelyingParty) (options []byte, state string, err error) {
 	w, err := rp.webAuthn()
 	if err != nil {
@@ -220,7 +227,7 @@ func (p *PasskeyAuthenticator) BeginLogin(rp RelyingParty) (options []byte, stat
 	return p.encodeChallenge("login", assertion, s)
 }
 
-// FinishLogin judges the answer of a browser and issues a session. It needs this box alone.
+// FinishLogin verifies the browser's response and issues a session. It does not need any other box.
 func (p *PasskeyAuthenticator) FinishLogin(rp RelyingParty, state string, response []byte) (token string, session Session, err error) {
 	s, err := p.verifyChallenge("login", state)
 	if err != nil {

@@ -13,8 +13,8 @@ func testRelyingParty() RelyingParty {
 	return RelyingParty{Domain: "hens.dedyn.io", DisplayName: "Hens", Origins: []string{"https://hens.dedyn.io"}}
 }
 
-// What one box asked any other may judge, once, and for five minutes. (That a real browser's
-// answer fits is shown by cmd/redhen/e2e/publicname.)
+// Any box can verify a challenge that another box has issued, once and within five minutes. The
+// tests in cmd/redhen/e2e/publicname show that the response of a real browser is accepted.
 func TestPasskeyChallenge_VerifiableOnceOnAnyBox(t *testing.T) {
 	w := newTestEnv(t)
 	first, second := w.authenticatorOnBox(1).NewPasskeyAuthenticator(), w.authenticatorOnBox(2).NewPasskeyAuthenticator()

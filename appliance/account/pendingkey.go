@@ -7,8 +7,9 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// UnlockPendingKeeperKey opens the key that waits for a keeper who got a new password without the old one;
-// ErrNoKeeperKey when none does. Guesses are counted as those of Login are.
+// UnlockPendingKeeperKey decrypts the replacement key that is pending for a keeper whose password
+// was reset without the old one. It returns ErrNoKeeperKey if no key is pending. Wrong passwords
+// are throttled as in Login.
 func (a *Authenticator) UnlockPendingKeeperKey(ctx context.Context, id ident.AccountID, password string) (ident.Key, error) {
 	if _, err := a.checkPasswordByID(ctx, id, password); err != nil {
 		return ident.Key{}, err
@@ -24,9 +25,11 @@ func (a *Authenticator) UnlockPendingKeeperKey(ctx context.Context, id ident.Acc
 	return a.cfg.Hasher.DecryptKeeperKey(ctx, next.SealedKey, password)
 }
 
-// CanAuthorizeReset reports whether a link by somebody leads another to a new password. It is for keepers to
-// make. One who has lost their word may not be who they seem, and takes that of no other keeper;
-// but at level 1, where no word comes back, they could never help again.
+// CanAuthorizeReset reports whether a link that the user by creates may reset the password of the
+// user target. Only keepers may create such links. A keeper who has lost their signing key may be
+// an impostor, and so must not reset another keeper's password, which would destroy that keeper's
+// key too. Format level 1 is exempt from this rule: a lost key cannot be replaced there, so such a
+// keeper could never help again.
 func CanAuthorizeReset(v circlestate.View, by, target ident.AccountID) bool {
 	_, helperIsKeeper := v.Roster().KeeperKey(by)
 	_, targetIsKeeper := v.Roster().KeeperKey(target)

@@ -5,22 +5,24 @@ import (
 	"time"
 )
 
-// maxReplayEntries bounds what a once remembers.
+// maxReplayEntries is the maximum number of entries in a replayGuard.
 const maxReplayEntries = 1024
 
-// replayGuard lets each thing happen once at this box. It is in memory: a box that restarts forgets.
+// replayGuard lets each key be used only once on this box. It is held in memory, so a restart
+// clears it.
 type replayGuard struct {
 	now func() time.Time
 
-	mu        sync.Mutex           // guards done
-	usedUntil map[string]time.Time // until when each would hold
+	mu        sync.Mutex           // guards usedUntil
+	usedUntil map[string]time.Time // the time at which each used key expires
 }
 
 func newReplayGuard(now func() time.Time) *replayGuard {
 	return &replayGuard{now: now, usedUntil: map[string]time.Time{}}
 }
 
-// tryUse reports whether what holds until then has not happened yet; now it has.
+// tryUse marks a key as used until it expires. It returns false if the key has been used already or
+// the guard is full.
 func (o *replayGuard) tryUse(key string, expires time.Time) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -37,7 +39,7 @@ func (o *replayGuard) tryUse(key string, expires time.Time) bool {
 	return true
 }
 
-// wasUsed reports whether it happened.
+// wasUsed reports whether a key has been used.
 func (o *replayGuard) wasUsed(key string) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -14,16 +14,20 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// scopedTicketPayload is what a box signs for a ticket, in this order, big-endian. A ticket says who somebody is to one
-// thing alone, its scope, and opens none of the circle's doors. The scope is signed and not sent: whoever
-// checks a ticket names it. Any box can, and it ends with the session that it came from.
+// scopedTicketPayload is the signed part of a scoped ticket. The fields are encoded in this order,
+// big-endian.
+//
+// A scoped ticket identifies a user to a single audience, its scope, and gives no access to the
+// circle's own frontends. The scope is signed but not transmitted, so the verifier has to supply
+// it. Any box can verify a scoped ticket. The ticket ends together with the session from which it
+// was issued.
 type scopedTicketPayload struct {
 	Account      [8]byte
-	BoxKeyPrefix [2]byte // where the public key of the box begins
-	Epoch        uint64  // of the account
-	SessionID    uint32  // of the session
+	BoxKeyPrefix [2]byte // the first bytes of the issuing box's public key
+	Epoch        uint64  // the account's epoch
+	SessionID    uint32  // the session from which the ticket was issued
 	Issued       uint32  // Unix time in seconds
-	Nonce        [3]byte // so that two tickets of one second differ
+	Nonce        [3]byte // makes two tickets from the same second differ
 }
 
 const (
@@ -31,7 +35,8 @@ const (
 	scopedTicketSize       = 8 + 2 + 8 + 4 + 4 + 3 + ed25519.SignatureSize
 )
 
-// IssueScopedTicket returns one for a session that was verified, or for what VerifyScopedTicket gave. It is 124 letters that may stand in an address.
+// IssueScopedTicket returns a ticket for scope. The session must have been verified, or have been
+// returned by VerifyScopedTicket. The ticket consists of 124 URL-safe characters.
 func (a *Authenticator) IssueScopedTicket(s Session, scope string) (string, error) {
 	user, err := a.accountByID(s.Account)
 	if err != nil {
@@ -52,7 +57,8 @@ func (a *Authenticator) IssueScopedTicket(s Session, scope string) (string, erro
 	return base64.RawURLEncoding.EncodeToString(append(b, a.cfg.Key.Sign(ticketSignaturePurpose, append(bytes.Clone(b), scope...))...)), nil
 }
 
-// VerifyScopedTicket checks a ticket for a scope as Verify checks a token. It holds for life, at most SessionLifetime.
+// VerifyScopedTicket verifies a ticket for scope in the way that VerifySession verifies a token.
+// The ticket is valid for maxAge after it was issued, and at most for SessionLifetime.
 func (a *Authenticator) VerifyScopedTicket(text, scope string, maxAge time.Duration) (Session, error) {
 	var t scopedTicketPayload
 	b, err := base64.RawURLEncoding.Strict().DecodeString(text)
@@ -74,7 +80,7 @@ func (a *Authenticator) VerifyScopedTicket(text, scope string, maxAge time.Durat
 	return a.verifyClaims(c)
 }
 
-// RedeemScopedTicket is VerifyScopedTicket for one that works once at this box.
+// RedeemScopedTicket is like VerifyScopedTicket, but accepts each ticket only once on this box.
 func (a *Authenticator) RedeemScopedTicket(text, scope string, maxAge time.Duration) (Session, error) {
 	s, err := a.VerifyScopedTicket(text, scope, maxAge)
 	if err == nil && !a.usedCodes.tryUse(text, s.Issued.Add(maxAge)) {
@@ -83,7 +89,8 @@ func (a *Authenticator) RedeemScopedTicket(text, scope string, maxAge time.Durat
 	return s, err
 }
 
-// findTicketSigner finds the box that signed a ticket, among all that the circle ever had.
+// findTicketSigner returns the box that signed a ticket. It considers every box that has ever been
+// in the circle.
 func (a *Authenticator) findTicketSigner(t scopedTicketPayload, signed, sig []byte) (ident.BoxID, error) {
 	boxes := []ident.BoxID{a.cfg.Key.BoxID()}
 	err := a.readCircleState(func(v circlestate.View) {
@@ -104,7 +111,8 @@ func (a *Authenticator) findTicketSigner(t scopedTicketPayload, signed, sig []by
 	return "", fmt.Errorf("%w: signature does not verify", ErrInvalidSession)
 }
 
-// IsLevelOneToken reports whether a token holds, and was made by a box that reads only level 1.
+// IsLevelOneToken reports whether a token is valid and was issued by a box that reads only format
+// level 1.
 func (a *Authenticator) IsLevelOneToken(token string) bool {
 	s, err := a.VerifySession(token)
 	return err == nil && s.Expires.Sub(s.Issued) == SessionLifetime

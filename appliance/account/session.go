@@ -13,14 +13,15 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// How long sessions live.
+// Lifetimes and limits of sessions.
 const (
-	// SessionLifetime is the longest time from issue to end.
+	// SessionLifetime is the longest time from the issue of a token to its expiry.
 	SessionLifetime = revocation.MaxTokenLifetime
-	// sessionRenewalAge is the age at which a session should be replaced by a fresh one.
+	// sessionRenewalAge is the age at which a session token should be replaced with a new one.
 	sessionRenewalAge = 7 * 24 * time.Hour
-	// lostBoxGracePeriod is how long the sessions that a burnt box issued stay good, so that
-	// nobody is logged out by a fire before the others renewed them.
+	// lostBoxGracePeriod is how long the sessions that a box issued stay valid after the box is
+	// declared lost. It gives the other boxes time to renew them, so that a fire does not log
+	// anyone out.
 	lostBoxGracePeriod = 7 * 24 * time.Hour
 	// maxClockSkew is how far the clock of another box may be ahead.
 	maxClockSkew = 24 * time.Hour
@@ -33,21 +34,24 @@ const (
 type Session struct {
 	Account   ident.AccountID
 	LoginName string
-	// IssuingBox issued it.
+	// IssuingBox is the box that issued the token.
 	IssuingBox ident.BoxID
-	// Host is the one host name at which a browser may show it; empty: it is not a browser's.
+	// Host is the only host name at which a browser may present the token. It is empty if the
+	// session is not for a browser.
 	Host            string
 	Issued, Expires time.Time
-	// NeedsRenewal says that the caller should issue a fresh token now (see Renew).
+	// NeedsRenewal means that the caller should replace the token now. See
+	// [Authenticator.RenewSession].
 	NeedsRenewal bool
-	// KnownBrowserToken comes with a new token. It opens nothing, and tells any box later that the account
-	// was logged in where it is kept; see WithKnownBrowserTokens.
+	// KnownBrowserToken is set only together with a new token. It grants no access. It later proves
+	// to any box that the account has logged in on the browser that stores it. See
+	// WithKnownBrowserTokens.
 	KnownBrowserToken string
 
 	id uint32
 }
 
-// sessionClaims is what the issuing box signs.
+// sessionClaims is the content of a session token, which the issuing box signs.
 type sessionClaims struct {
 	Account    ident.AccountID `cbor:"1,keyasint"`
 	Epoch      uint64          `cbor:"2,keyasint"`
@@ -63,7 +67,7 @@ func (a *Authenticator) startSession(user circlestate.Account) (string, Session)
 	return a.issueToken(user, "", a.newSessionID(user.ID))
 }
 
-// issueToken signs a token for an account as it is now.
+// issueToken signs a token for the current epoch of an account.
 func (a *Authenticator) issueToken(user circlestate.Account, host string, sessionID uint32) (string, Session) {
 	now := a.cfg.CircleTime()
 	c := sessionClaims{
@@ -75,15 +79,17 @@ func (a *Authenticator) issueToken(user circlestate.Account, host string, sessio
 	return encodeToken(a.cfg.Key, c), s
 }
 
-// MaxAge is how long a browser may keep the session once it has it, in seconds: a length of
-// time, since the clock of a box may be years behind the browser's.
+// MaxAge returns how many seconds a browser may keep the session cookie after receiving it. The
+// value is a duration rather than a date, because the clock of a box may be years behind the
+// browser's.
 func (s Session) MaxAge() int { return int(SessionLifetime / time.Second) }
 
 func (c sessionClaims) toSession(name string) Session {
 	return Session{Account: c.Account, LoginName: name, IssuingBox: c.IssuingBox, Host: c.Host, Issued: time.UnixMilli(c.Issued), Expires: time.UnixMilli(c.Expires), id: c.sessionID()}
 }
 
-// encodeToken returns the base64 (URL alphabet, no padding) of claims ‖ signature.
+// encodeToken returns the claims followed by their signature, in base64 with the URL alphabet and
+// no padding.
 func encodeToken(key ident.Key, c sessionClaims) string {
 	return signClaims(key, sessionSignaturePurpose, c)
 }
@@ -93,7 +99,7 @@ func signClaims(key ident.Key, purpose string, c sessionClaims) string {
 	return base64.RawURLEncoding.EncodeToString(append(b, key.Sign(purpose, b)...))
 }
 
-// decodeToken reads a token and verifies that the box it names has signed it.
+// decodeToken decodes a token and verifies that the box which it names has signed it.
 func decodeToken(token string) (sessionClaims, error) {
 	return decodeSignedClaims(sessionSignaturePurpose, token)
 }
@@ -116,8 +122,8 @@ func decodeSignedClaims(purpose, token string) (c sessionClaims, err error) {
 	return c, nil
 }
 
-// IssueSession gives a session to an account whose person proved otherwise who they are,
-// such as by presence at the box.
+// IssueSession issues a session for an account whose user has proved their identity in another way,
+// such as by physical presence at the box.
 func (a *Authenticator) IssueSession(id ident.AccountID) (string, Session, error) {
 	a.cfg.OnUserActivity(id)
 	return a.issueTokenByID(id, "", a.newSessionID(id))
@@ -132,11 +138,11 @@ func (a *Authenticator) issueTokenByID(id ident.AccountID, host string, sessionI
 	return token, s, nil
 }
 
-// maxHostNameLen bounds a host name, in bytes (RFC 1035 §2.3.4).
+// maxHostNameLen is the maximum length of a host name, in bytes (RFC 1035 §2.3.4).
 const maxHostNameLen = 253
 
-// BindSessionToHost gives a session for a browser, which may show it at one host name alone, for one
-// that holds.
+// BindSessionToHost verifies a token and returns a token for the same session that a browser may
+// present only at the given host name.
 func (a *Authenticator) BindSessionToHost(token, host string) (string, Session, error) {
 	s, err := a.VerifySession(token)
 	if err != nil {
@@ -148,8 +154,8 @@ func (a *Authenticator) BindSessionToHost(token, host string) (string, Session, 
 	return a.issueTokenByID(s.Account, host, s.id)
 }
 
-// VerifySession checks a token by the directory at this box alone. The errors wrap
-// ErrInvalidSession, or are the directory's.
+// VerifySession verifies a token using only this box's circle state. The error wraps
+// ErrInvalidSession, or is an error from reading the circle state.
 func (a *Authenticator) VerifySession(token string) (Session, error) {
 	c, err := decodeToken(token)
 	if err != nil {
@@ -158,7 +164,7 @@ func (a *Authenticator) VerifySession(token string) (Session, error) {
 	return a.verifyClaims(c)
 }
 
-// verifyClaims checks claims that their box has signed.
+// verifyClaims checks claims whose signature has already been verified.
 func (a *Authenticator) verifyClaims(c sessionClaims) (Session, error) {
 	var user circlestate.Account
 	var ok, loggedOut bool
@@ -172,7 +178,7 @@ func (a *Authenticator) verifyClaims(c sessionClaims) (Session, error) {
 		return Session{}, err
 	}
 	now := a.cfg.CircleTime()
-	misdated := !c.isValidAt(now) && c.IssuingBox == a.cfg.Key.BoxID() && c.isValidAt(a.cfg.Now()) // before friends told the date
+	misdated := !c.isValidAt(now) && c.IssuingBox == a.cfg.Key.BoxID() && c.isValidAt(a.cfg.Now()) // issued before peers corrected the time
 	switch {
 	case !ok || user.Removed || user.SessionEpoch != c.Epoch:
 		return Session{}, fmt.Errorf("%w: revoked", ErrInvalidSession)
@@ -193,12 +199,18 @@ func (c sessionClaims) isValidAt(now time.Time) bool {
 	return now.Before(expires) && expires.Sub(issued) <= SessionLifetime && issued.Before(now.Add(maxClockSkew))
 }
 
-// isTrustedIssuer says whether the box's word still counts. A burnt box's does for a
-// while, for what it signed before. A retired box left with its keeper, who could
-// sign anything under an old date, and a stolen one is in wrong hands: never. One that has parted, or
-// was called stolen, believes itself, so that nobody is locked out at home: who has its key has its disk.
+// isTrustedIssuer reports whether tokens that the box has signed are still accepted. An active box
+// is always trusted.
+//
+//   - A box that was declared lost is trusted for a grace period, for the tokens that it signed
+//     before the loss.
+//   - A retired box is never trusted. It left with its keeper, who could sign anything with an old
+//     date.
+//   - A box that was reported stolen or has split from the circle is trusted only by itself. A
+//     stolen box is in the wrong hands. It trusts itself so that nobody is locked out at home, and
+//     whoever has its key has its disk anyway.
 func (a *Authenticator) isTrustedIssuer(box roster.Box, c sessionClaims, now time.Time) bool {
-	if box.ID == "" { // a box that has lost its key signs with one that it alone knows
+	if box.ID == "" { // a box that has lost its key signs with a temporary key that only it knows
 		return c.IssuingBox == a.cfg.Key.BoxID()
 	}
 	switch box.Status {
@@ -212,7 +224,7 @@ func (a *Authenticator) isTrustedIssuer(box roster.Box, c sessionClaims, now tim
 	return false
 }
 
-// RenewSession verifies a token and gives a fresh one for it, signed by this box.
+// RenewSession verifies a token and returns a new token for the same session, signed by this box.
 func (a *Authenticator) RenewSession(token string) (string, Session, error) {
 	s, err := a.VerifySession(token)
 	if err != nil {

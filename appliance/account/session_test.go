@@ -102,7 +102,7 @@ func TestSession_InvalidAfterAccountRemoval(t *testing.T) {
 func TestSession_IssuedByDepartedBox(t *testing.T) {
 	for _, tt := range []struct {
 		kind               roster.Kind
-		earlierTokensValid bool // what it issued before it left is good
+		earlierTokensValid bool // whether the tokens that the box issued before it left stay valid
 	}{
 		{roster.KindDeclareLost, true},
 		{roster.KindRetire, false},
@@ -230,7 +230,7 @@ func TestSession_UsesCircleTimeWhenClockIsWrong(t *testing.T) {
 	a.cfg.Now = func() time.Time { return time.Unix(20, 0) }
 	a.cfg.CircleTime = a.cfg.Now
 	alone, _, _ := a.IssueSession(id)
-	a.cfg.CircleTime = w.clock // a friend has come
+	a.cfg.CircleTime = w.clock // a peer has supplied the correct time
 	if s, err := a.VerifySession(alone); err != nil || !s.NeedsRenewal {
 		t.Errorf("its session of before: %+v, %v", s, err)
 	}

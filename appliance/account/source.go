@@ -13,12 +13,12 @@ import (
 
 const (
 	knownBrowserSignaturePurpose = "redhen known browser"
-	maxKnownBrowserTokens        = 16 // of one request that are looked at
+	maxKnownBrowserTokens        = 16 // the most that are examined per request
 )
 
 type requestSourceKey struct{}
 
-// requestSource is where a request comes from, for the slowing of guesses.
+// requestSource describes where a request comes from, for throttling password guesses.
 type requestSource struct {
 	addr          netip.Addr
 	forwarded     bool
@@ -30,36 +30,39 @@ func sourceFromContext(ctx context.Context) requestSource {
 	return s
 }
 
-// WithSourceAddr notes from which address a request comes. Without it a request counts as one
-// of a program on this machine.
+// WithSourceAddr records in the context the address from which a request comes. A request without
+// an address counts as coming from a client on this machine.
 func WithSourceAddr(ctx context.Context, addr netip.Addr) context.Context {
 	s := sourceFromContext(ctx)
 	s.addr = addr
 	return context.WithValue(ctx, requestSourceKey{}, s)
 }
 
-// WithForwarded notes that a request came through the door of another box, or a relay.
+// WithForwarded records in the context that another box or a relay has forwarded the request.
 func WithForwarded(ctx context.Context) context.Context {
 	s := sourceFromContext(ctx)
 	s.forwarded = true
 	return context.WithValue(ctx, requestSourceKey{}, s)
 }
 
-// WithKnownBrowserTokens notes what a browser shows of earlier log-ins: marks (see Session.KnownBrowserToken), and
-// tokens of sessions, which may be over.
+// WithKnownBrowserTokens records in the context a browser's evidence of earlier logins. The
+// evidence consists of [Session.KnownBrowserToken] values and session tokens, which may have
+// expired.
 func WithKnownBrowserTokens(ctx context.Context, tokens []string) context.Context {
 	s := sourceFromContext(ctx)
 	s.browserTokens = tokens[:min(len(tokens), maxKnownBrowserTokens)]
 	return context.WithValue(ctx, requestSourceKey{}, s)
 }
 
-// newAttempt describes a guess at the password of a person, who is zero when the name is nobody's.
+// newAttempt describes a guess at a user's password for the throttler. The user is the zero value
+// if no account has the name.
 func (a *Authenticator) newAttempt(ctx context.Context, name string, user circlestate.Account) throttle.Attempt {
 	s := sourceFromContext(ctx)
 	return throttle.Attempt{SecretName: throttleKey(name, user), IsDecoy: user.ID == "", ClientAddr: s.addr, Forwarded: s.forwarded, KnownBrowserID: a.knownBrowserID(s.browserTokens, user.ID)}
 }
 
-// knownBrowserID names the browser that shows the marks, if the account was logged in there.
+// knownBrowserID returns an identifier of the browser that presents the tokens, if the account has
+// logged in on that browser before. Otherwise it returns "".
 func (a *Authenticator) knownBrowserID(tokens []string, id ident.AccountID) string {
 	for _, purpose := range []string{knownBrowserSignaturePurpose, sessionSignaturePurpose} {
 		for _, token := range tokens {
@@ -71,7 +74,8 @@ func (a *Authenticator) knownBrowserID(tokens []string, id ident.AccountID) stri
 	return ""
 }
 
-// isCircleBox reports whether a box is this one, is in the circle, or was until it burnt.
+// isCircleBox reports whether a box is this box, is a member of the circle, or was a member until
+// it was declared lost.
 func (a *Authenticator) isCircleBox(id ident.BoxID) bool {
 	var box roster.Box
 	known := false

@@ -19,8 +19,8 @@ import (
 
 const testPassword = "three brown hens"
 
-// testEnv is a circle of boxes 1, 2 and 3 that see one directory and one clock. Each
-// box has a keeper: hen1, hen2 and hen3.
+// testEnv is a circle of boxes 1, 2 and 3 that share one circle state and one clock. Their keepers
+// are hen1, hen2 and hen3.
 type testEnv struct {
 	t               *testing.T
 	stateMachine    circlestate.StateMachine
@@ -76,7 +76,8 @@ func (w *testEnv) addBox(n int, user circlestate.Account) {
 	}, inviter, box)}})
 }
 
-// applyCommand applies a command that box 1 proposes.
+// applyCommand applies a command to the circle state. The proposer is box 1, unless the command
+// names another box.
 func (w *testEnv) applyCommand(c circlestate.Command) {
 	w.t.Helper()
 	w.appliedIndex++
@@ -87,7 +88,8 @@ func (w *testEnv) applyCommand(c circlestate.Command) {
 	}
 }
 
-// removeThirdBox takes box 3 out, signed by the keepers of the others or by itself.
+// removeThirdBox removes box 3 from the circle. Depending on kind, the change is signed by the
+// keepers of the other boxes or by box 3 itself.
 func (w *testEnv) removeThirdBox(kind roster.Kind) {
 	w.t.Helper()
 	at := w.clock().UnixMilli()
@@ -122,7 +124,7 @@ func (w *testEnv) removeThirdBox(kind roster.Kind) {
 
 func (w *testEnv) readCircleState(fn func(circlestate.View)) { fn(w.stateMachine.View(w.state)) }
 
-// ViewCircleState implements Directory.
+// ViewCircleState implements CircleStateReader.
 func (w *testEnv) ViewCircleState(fn func(circlestate.View) error) error {
 	if w.stateUnreadable {
 		return errors.New("the file cannot be read")
@@ -142,7 +144,7 @@ func (w *testEnv) advanceClock(d time.Duration) {
 	w.now = w.now.Add(d)
 }
 
-// authenticatorOnBox returns the accounts as box n sees them.
+// authenticatorOnBox returns a new Authenticator for box n.
 func (w *testEnv) authenticatorOnBox(n int) *Authenticator {
 	w.t.Helper()
 	a, err := New(Config{Key: boxKey(n), CircleState: w, Hasher: w.hasher, Now: w.clock})

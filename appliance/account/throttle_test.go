@@ -7,10 +7,12 @@ import (
 	"time"
 )
 
-// freeGuessesPerAccount is how many guesses one address has at once; see package guess.
+// freeGuessesPerAccount is how many guesses one address may make at an account before it has to
+// wait. See package throttle.
 const freeGuessesPerAccount = 5
 
-// countHashedGuesses counts the guesses that were hashed rather than refused before.
+// countHashedGuesses makes the given number of wrong guesses, and returns how many of them were
+// hashed rather than throttled.
 func countHashedGuesses(t *testing.T, guesses int, guess func(i int) error) (n int) {
 	t.Helper()
 	for i := range guesses {
@@ -52,7 +54,8 @@ func TestThrottle_RejectsMassGuessingBeforeHashing(t *testing.T) {
 	}
 }
 
-// While its person is at work, the right password is remembered: that must not tell a guesser.
+// The correct password is cached while its user is active. The cache must not reveal that password
+// to a throttled attacker.
 func TestThrottle_HidesCachedResults(t *testing.T) {
 	a, ctx := newTestEnv(t).authenticatorOnBox(1), contextFromAddr(t, "203.0.113.5")
 	if _, err := a.CheckPassword(ctx, "hen1", testPassword); err != nil {

@@ -8,12 +8,14 @@ import (
 	"redhen/provision/roster"
 )
 
-// maxAppNameLen is how many characters of what an app says of itself are kept.
+// maxAppNameLen is the maximum number of characters that are kept of an app's description of
+// itself.
 const maxAppNameLen = 60
 
-// AppName returns what people would call the program that sends this User-Agent, in no
-// language: "Nextcloud (Linux)", "Nextcloud (Anna's iPhone)", "DAVx5 (Android)". It is never
-// empty, and fit for the name of a device. Anybody may have written it: it proves nothing.
+// AppName returns a readable, language-neutral name for the client that sends the given User-Agent,
+// such as "Nextcloud (Linux)", "Nextcloud (Anna's iPhone)" or "DAVx5 (Android)". The name is never
+// empty and is valid as the label of an app password. Anyone can send any User-Agent, so the name
+// proves nothing.
 func AppName(userAgent string) string {
 	app, platform := parseUserAgent(sanitizeText(userAgent))
 	app = truncateWithEllipsis(cmp.Or(app, "App"), maxAppNameLen/3)
@@ -23,7 +25,8 @@ func AppName(userAgent string) string {
 	return sanitizeText(app + " (" + truncateWithEllipsis(platform, maxAppNameLen*2/3) + ")")
 }
 
-// parseUserAgent knows the forms that apps send when they log in, and those of their other requests.
+// parseUserAgent extracts the app and the machine or operating system from a User-Agent. It knows
+// the formats that apps send when they log in, and those of their other requests.
 func parseUserAgent(agent string) (app, platform string) {
 	before, rest, _ := strings.Cut(agent, " (")
 	if strings.HasPrefix(before, "Mozilla/") {
@@ -43,7 +46,8 @@ func parseUserAgent(agent string) (app, platform string) {
 	return strings.TrimSpace(product), detectOS(agent[len(product):])
 }
 
-// appFromProducts finds the program among the products of a User-Agent that begins like a browser's.
+// appFromProducts finds the app among the product tokens of a User-Agent that starts like a
+// browser's.
 func appFromProducts(products string) string {
 	for _, known := range []string{"Nextcloud", "ownCloud", "Thunderbird"} {
 		if strings.Contains(products, known) {
@@ -54,10 +58,10 @@ func appFromProducts(products string) string {
 	if first = strings.TrimSpace(first); first != "mirall" {
 		return first
 	}
-	return "ownCloud" // which began under that name
+	return "ownCloud" // mirall was the original name of the ownCloud client
 }
 
-// detectOS returns the operating system that a text names, empty for none.
+// detectOS returns the operating system that text mentions, or "" if it mentions none.
 func detectOS(text string) string {
 	for _, s := range [][2]string{{"Android", "Android"}, {"iOS", "iOS"}, {"iPhone", "iOS"}, {"Mac", "macOS"}, {"macOS", "macOS"}, {"Windows", "Windows"}, {"Linux", "Linux"}} {
 		if strings.Contains(text, s[0]) {
@@ -67,7 +71,7 @@ func detectOS(text string) string {
 	return ""
 }
 
-// sanitizeText leaves letters that show, and single spaces.
+// sanitizeText reduces s to visible characters and single spaces.
 func sanitizeText(s string) string {
 	s = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {

@@ -15,7 +15,7 @@ import (
 	"redhen/appliance/appliancetest"
 )
 
-// accessRow is one row of ACCESS.md.
+// accessRow is one row of the table in ACCESS.md.
 type accessRow struct{ patterns, cells []string }
 
 func readAccessTable(t *testing.T) (columns []string, rows []accessRow) {
@@ -40,15 +40,16 @@ func (r accessRow) matches(method, path string) bool {
 	})
 }
 
-// allRoutes returns the pages of a box, the routes that the source of the API and of passkeys
-// names, and one request of each kind for the frontends that do their own routing.
+// allRoutes returns the routes of a box's web UI, the routes found in the source code of the API
+// and of the passkey handlers, and one request of each kind for the frontends that do their own
+// routing.
 func allRoutes(t *testing.T, b *appliancetest.Box) []string {
 	routes := append(b.PageRoutes(), "GET /healthz", "PROPFIND /dav/", "PUT /dav/robin/a", "GET /status.php", "GET /index.php/204",
 		"PROPFIND /remote.php/dav/", "GET /remote.php/webdav/a", "GET /index.php/core/preview", "GET /ocs/v2.php/cloud/capabilities",
 		"GET /ocs/v2.php/cloud/user", "GET /ocs/v2.php/search/providers", "GET /ocs/v2.php/apps/notifications/api/v2/notifications",
 		"GET /ocs/v2.php/core/getapppassword")
 	for _, pattern := range []string{"../*.go", "../frontend/api/*.go", "../frontend/web/passkey/*.go"} {
-		files, _ := filepath.Glob(pattern) // the patterns are valid
+		files, _ := filepath.Glob(pattern) // fails only for an invalid pattern
 		for _, name := range slices.DeleteFunc(files, func(f string) bool { return strings.HasSuffix(f, "_test.go") }) {
 			source, err := os.ReadFile(name)
 			must(t, err)
@@ -59,7 +60,7 @@ func allRoutes(t *testing.T, b *appliancetest.Box) []string {
 	}
 	slices.Sort(routes)
 	routes = slices.DeleteFunc(slices.Compact(routes), func(r string) bool { return r == "/" })
-	return append(routes, "DELETE /ocs/v2.php/core/apppassword") // last, because it ends the app passwords
+	return append(routes, "DELETE /ocs/v2.php/core/apppassword") // last, because it revokes the app passwords
 }
 
 func TestAccess_TableCoversAllRoutes(t *testing.T) {
@@ -93,10 +94,10 @@ func TestAccess_TableCoversAllRoutes(t *testing.T) {
 			var anonymous appliancetest.Response
 			for i, column := range columns {
 				browser := box.NewBrowser()
-				browser.ClientAddr = netip.AddrFrom4([4]byte{10, 0, byte(n >> 8), byte(n)}) // wrong passwords slow one address down
+				browser.ClientAddr = netip.AddrFrom4([4]byte{10, 0, byte(n >> 8), byte(n)}) // failures throttle an address
 				if column == "browser session" {
 					if browser = session; method != "GET" && row.cells[i] != "no" {
-						continue // it would change the circle
+						continue // the request would change the circle state
 					}
 				}
 				got := browser.Do(method, path, nil, "Authorization", authorization[column], "Accept", "text/html", "Depth", "0")
@@ -111,7 +112,8 @@ func TestAccess_TableCoversAllRoutes(t *testing.T) {
 	})
 }
 
-// describeAccessViolation returns what is wrong with an answer, or nothing.
+// describeAccessViolation describes how a response violates a cell of the access table. It returns
+// "" if the response is correct.
 func describeAccessViolation(cell, column string, got, anonymous appliancetest.Response) string {
 	askedToLogIn := got.Status == http.StatusUnauthorized || got.Path == "/login"
 	refused := askedToLogIn || got.Status == http.StatusForbidden || got.Status == http.StatusTooManyRequests

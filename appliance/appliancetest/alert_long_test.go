@@ -11,7 +11,9 @@ import (
 	"redhen/appliance/appliancetest"
 )
 
-// The house that leads burns; the next leader tells after a day, whichever box restarts, and a replacement ends it.
+// TestAlert_ReportsLostHouseAndRecoveryOnce destroys the leading house. The next leader must email
+// the keepers once after a day, whichever box restarts. A second email must report the end of the
+// problem once the box is replaced.
 func TestAlert_ReportsLostHouseAndRecoveryOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newAlertEnv(t, "bert", "carl")
@@ -38,7 +40,7 @@ func TestAlert_ReportsLostHouseAndRecoveryOnce(t *testing.T) {
 		sleepAlertHours(3)
 		c.mustHaveEmails("ada", "Oak Street", "It is over.")
 		c.mustHaveEmails("bert", "Oak Street", "Es ist vorbei.")
-		c.mustHaveEmails("zoe") // her files were never in danger
+		c.mustHaveEmails("zoe") // her files were never at risk
 		t.Log(c.emailsTo("ada")[1].Text)
 		if got := hill.Alerter().ResolvedNotices(c.accountIDs["carl"], nil); len(got) != 1 || !strings.Contains(got[0].Text, "Oak Street has not been in reach") {
 			t.Errorf("the apps are told %+v", got)

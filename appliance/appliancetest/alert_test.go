@@ -17,10 +17,11 @@ import (
 	"redhen/provision/ident"
 )
 
-// alertHour is an hour for those who call keepers: a whole day of whole boxes takes minutes. Package alarm has the true one.
+// alertHour is the duration that the alerter treats as one hour in these tests. Simulating a full
+// day of complete boxes would take minutes. Package alert is tested with real hours.
 const alertHour = 12 * time.Second
 
-// fakeMailServer is the mail server of a world.
+// fakeMailServer records the emails that the boxes of a test send.
 type fakeMailServer struct {
 	mu     sync.Mutex
 	isDown bool
@@ -49,7 +50,7 @@ func (m *fakeMailServer) emailsTo(login string) []mail.Message {
 	return slices.DeleteFunc(slices.Clone(m.emails), func(l mail.Message) bool { return l.To != login+"@example.org" })
 }
 
-// alertEnv is a circle whose people have all said where they are told.
+// alertEnv is a circle in which every user has set an email address for alerts.
 type alertEnv struct {
 	*appliancetest.Env
 	fakeMailServer
@@ -57,7 +58,7 @@ type alertEnv struct {
 }
 
 func newAlertEnv(t *testing.T, keepers ...string) *alertEnv {
-	time.Sleep(30 * 365 * 24 * time.Hour) // to a date that boxes believe
+	time.Sleep(30 * 365 * 24 * time.Hour) // advance to a date that boxes accept as plausible
 	c := &alertEnv{accountIDs: map[string]ident.AccountID{}}
 	c.Env = appliancetest.New(t, appliancetest.Config{SendMail: c.send, AlertHour: alertHour})
 	oak := c.StartBox("oak", "Oak Street", c.Net.AddMachine())
@@ -89,7 +90,8 @@ func newAlertEnv(t *testing.T, keepers ...string) *alertEnv {
 
 func sleepAlertHours(n float64) { time.Sleep(time.Duration(n * float64(alertHour))) }
 
-// mustHaveEmails ends the test unless the subjects of a person's letters are as many, and have these words.
+// mustHaveEmails stops the test unless the user has received exactly one email for each of the
+// given strings, in order, with that string in its subject.
 func (c *alertEnv) mustHaveEmails(login string, subjects ...string) {
 	c.T.Helper()
 	if got := c.emailsTo(login); !slices.EqualFunc(got, subjects, func(l mail.Message, s string) bool { return strings.Contains(l.Subject, s) }) {
@@ -97,8 +99,9 @@ func (c *alertEnv) mustHaveEmails(login string, subjects ...string) {
 	}
 }
 
-// Of two houses the one that is left has no leader. It tells its own keeper once, also across a restart and a mail server
-// that is down, and it is over only when there are two houses again.
+// TestAlert_LeaderlessHouseEmailsKeeperOnce checks a circle of two houses in which the surviving
+// house has no leader. The house must email its own keeper exactly once, despite a restart and an
+// outage of the mail server. The alert must end only when there are two houses again.
 func TestAlert_LeaderlessHouseEmailsKeeperOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newAlertEnv(t, "bert")

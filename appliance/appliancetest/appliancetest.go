@@ -1,18 +1,22 @@
-// Package appliancetest runs a whole circle of real boxes in one process, on a
-// simulated internet and a simulated clock: only the sockets are not real.
+// Package appliancetest runs a whole circle of real boxes in one process, on a simulated network
+// and a simulated clock. Only the sockets are fake.
 //
-// It is for tests inside a testing/synctest bubble:
+// Tests must use it inside a testing/synctest bubble:
 //
 //	synctest.Test(t, func(t *testing.T) {
-//		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 25 * time.Millisecond}})
-//		oak := w.Box("oak", "Oak Street", w.Net.Spot())
-//		oak.Found("Henhouse", "ada")
-//		mill := w.Box("mill", "Mill Lane", w.Net.Router(p2ptest.PortRestricted).Spot())
+//		env := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 25 * time.Millisecond}})
+//		oak := env.StartBox("oak", "Oak Street", env.Net.AddMachine())
+//		oak.CreateCircle("Henhouse", "ada")
+//		mill := env.StartBox("mill", "Mill Lane", env.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
 //		mill.Join(oak, "bert")
 //		…
 //	})
 //
-// Helpers end the test when what they do does not work.
+// Helpers that return no error stop the test if they fail.
+//
+// A space is a tree of files, and every user has their own. A shard is one Raft group, which stores
+// either a space or the circle state. A replica is one box's copy of a shard. A ticket is an
+// invitation that lets a box join a circle.
 package appliancetest
 
 import (
@@ -36,19 +40,19 @@ import (
 	"redhen/raftnode"
 )
 
-// Config says how the boxes of a World run.
+// Config configures the network and the boxes of an Env.
 type Config struct {
-	Net                p2ptest.Config // how the simulated internet behaves
-	SecondVoterDelay   time.Duration  // see raftnode.Config; 0: 5 seconds
-	EvictionNoticeHour time.Duration  // see raftnode.Config
-	EnableWebUI        bool           // the boxes have theirs, for a Browser
-	SendMail           alert.SendFunc // takes the letters of all boxes; needed where a circle has a mail server
-	AlertHour          time.Duration  // see alarm.Config
+	Net                p2ptest.Config // behavior of the simulated network
+	SecondVoterDelay   time.Duration  // see [raftnode.Config]; 0 means 5 seconds
+	EvictionNoticeHour time.Duration  // see [raftnode.Config]
+	EnableWebUI        bool           // serve the web UI, which a Browser needs
+	SendMail           alert.SendFunc // receives all email; required if the circle has a mail server
+	AlertHour          time.Duration  // see [alert.Config]
 
-	ModifyConfig func(*Box, *appliance.Config) // changes more at each start; nil: nothing
+	ModifyConfig func(*Box, *appliance.Config) // optional; adjusts a box's configuration at every start
 }
 
-// Env is a simulated internet and the boxes on it.
+// Env is a test environment: a simulated network and the boxes on it.
 type Env struct {
 	T   testing.TB
 	Net *p2ptest.Network
@@ -58,7 +62,8 @@ type Env struct {
 	boxes   []*Box
 }
 
-// New makes a world without boxes. It ends with the test.
+// New returns an environment without boxes. All boxes that are added to it are stopped when the
+// test ends.
 func New(t testing.TB, cfg Config) *Env {
 	if cfg.SecondVoterDelay == 0 {
 		cfg.SecondVoterDelay = 5 * time.Second
@@ -68,6 +73,7 @@ func New(t testing.TB, cfg Config) *Env {
 	return w
 }
 
+// cleanup stops all boxes. If the test has failed, it first prints the end of each box's log.
 func (w *Env) cleanup() {
 	for _, b := range w.boxes {
 		if w.T.Failed() {
@@ -81,28 +87,29 @@ func (w *Env) cleanup() {
 	wg.Wait()
 }
 
-// Boxes returns the boxes in the order in which they came.
+// Boxes returns the boxes in the order in which they were added.
 func (w *Env) Boxes() []*Box { return w.boxes }
 
-// Box is one box. Its fields stay when it stops and starts again.
+// Box is one box in an Env. Its settings, log and state directory persist when it is stopped and
+// restarted.
 type Box struct {
 	Name, House          string
-	KeeperLogin          string // login of its keeper, once it is in a circle
+	KeeperLogin          string // set once the box is in a circle
 	Machine              *p2ptest.Machine
-	Log                  *LogBuffer            // what it logged since its first start
-	StateDir             string                // its state directory
-	BootDir              string                // the folder that is its card; "" = none
-	FreeSpace            func() (int64, error) // see appliance.Config; it counts from the next start
-	*appliance.Appliance                       // nil while it is off
+	Log                  *LogBuffer // everything logged since the first start
+	StateDir             string
+	BootDir              string                // stands in for the SD card's boot partition; "" means none
+	FreeSpace            func() (int64, error) // see [appliance.Config]; takes effect at the next start
+	*appliance.Appliance                       // nil while the box is stopped
 
 	env            *Env
 	shutdown       func()
-	webListener    *pipeListener   // of the pages
-	requestCtx     context.Context // ends before the box does
-	activeRequests sync.WaitGroup  // what is under way at the doors
+	webListener    *pipeListener
+	requestCtx     context.Context // canceled before the box itself stops
+	activeRequests sync.WaitGroup  // calls of RunAsRequest that are in progress
 }
 
-// StartBox starts a fresh box on a spot; it is in no circle.
+// StartBox adds a new box on the given machine and starts it. The box is not in any circle.
 func (env *Env) StartBox(name, house string, machine *p2ptest.Machine) *Box {
 	env.T.Helper()
 	b := env.AddStoppedBox(name, house, machine)
@@ -110,17 +117,17 @@ func (env *Env) StartBox(name, house string, machine *p2ptest.Machine) *Box {
 	return b
 }
 
-// AddStoppedBox puts a box on a spot that is yet to be started, and whose disk is empty.
+// AddStoppedBox adds a box with an empty disk on the given machine, without starting it.
 func (w *Env) AddStoppedBox(name, house string, machine *p2ptest.Machine) *Box {
 	b := &Box{Name: name, House: house, Machine: machine, Log: &LogBuffer{}, StateDir: filepath.Join(w.tempDir, name), env: w}
 	w.boxes = append(w.boxes, b)
 	return b
 }
 
-// ID returns the name of the box among boxes.
+// ID returns the ID by which other boxes know this box.
 func (b *Box) ID() ident.BoxID { return b.BoxInfo().ID }
 
-// Start puts the cable back, and starts the box from what is on its disk.
+// Start reconnects the box's machine to the network and starts the box from the state on its disk.
 func (b *Box) Start() {
 	b.env.T.Helper()
 	b.Machine.SetUnplugged(false)
@@ -129,7 +136,7 @@ func (b *Box) Start() {
 		HTTPAddr: map[bool]string{true: "localhost:80"}[b.env.cfg.EnableWebUI], ListenHTTP: func(_, _ string) (net.Listener, error) { return b.webListener, nil },
 		Dir: b.StateDir, BootDir: b.BootDir, PromoteAfter: b.env.cfg.SecondVoterDelay, OverrideP2PConfig: b.Machine.HostConfig, SendMail: b.env.cfg.SendMail, AlertHour: b.env.cfg.AlertHour,
 		FreeSpace: b.FreeSpace, EvictionNoticeHour: b.env.cfg.EvictionNoticeHour,
-		MachineFS:    fstest.MapFS{}, // no temperature of the day changes a test
+		MachineFS:    fstest.MapFS{}, // keeps the host's real temperature from affecting tests
 		ListenSocket: func(string) (net.Listener, error) { return newIdleListener(), nil },
 		Logger:       slog.New(slog.NewTextHandler(b.Log, &slog.HandlerOptions{Level: slog.LevelDebug})),
 	}
@@ -159,8 +166,9 @@ func (b *Box) Start() {
 	}
 }
 
-// RunAsRequest has somebody do something at a door of the box. Its context ends when
-// the box goes off, which waits for it, as a door does.
+// RunAsRequest calls fn as a frontend would for a user's request. When the box stops, it cancels
+// the context of fn and waits for fn to return. RunAsRequest returns an error if the box is already
+// stopped.
 func (b *Box) RunAsRequest(ctx context.Context, fn func(context.Context) error) error {
 	if b.Appliance == nil {
 		return errBoxStopped
@@ -175,7 +183,7 @@ func (b *Box) RunAsRequest(ctx context.Context, fn func(context.Context) error) 
 
 var errBoxStopped = errors.New("box is off")
 
-// Stop ends the box as a planned stop does. It does nothing when the box is off.
+// Stop shuts the box down gracefully. It does nothing if the box is already stopped.
 func (b *Box) Stop() {
 	if b.Appliance != nil {
 		b.shutdown()
@@ -183,7 +191,8 @@ func (b *Box) Stop() {
 	}
 }
 
-// ResetAndRestart has the box forget everything, and start as a fresh one.
+// ResetAndRestart resets the box, which makes it forget all its state, and restarts it as a new
+// box.
 func (b *Box) ResetAndRestart() {
 	b.env.T.Helper()
 	if err := b.Appliance.FactoryReset(); err != nil {
@@ -193,12 +202,12 @@ func (b *Box) ResetAndRestart() {
 	b.Start()
 }
 
-// Crash pulls the plug: on its disk stays what its files held at this moment, and
-// nothing that the program would have put down before a planned stop.
+// Crash simulates a power cut. The disk keeps what the files contained at this moment, and none of
+// the data that a graceful shutdown would have written.
 func (b *Box) Crash() {
 	b.env.T.Helper()
 	b.Machine.SetUnplugged(true)
-	synctest.Wait() // nobody writes a file now
+	synctest.Wait() // ensures that no file is being written
 	crashedCopy := b.StateDir + ".crashed"
 	if err := os.CopyFS(crashedCopy, os.DirFS(b.StateDir)); err != nil {
 		b.env.T.Fatal(err)
@@ -212,7 +221,8 @@ func (b *Box) Crash() {
 	}
 }
 
-// Destroy crashes the box and destroys its disk.
+// Destroy simulates the loss of the box, as in a fire. It disconnects and stops the box, and
+// deletes its state directory.
 func (b *Box) Destroy() {
 	b.env.T.Helper()
 	b.Machine.SetUnplugged(true)
@@ -222,8 +232,8 @@ func (b *Box) Destroy() {
 	}
 }
 
-// WaitUntil waits until cond holds, and returns how long that took. It looks ten times
-// a second, and ends the test after max.
+// WaitUntil polls cond ten times a second until it is true, and returns how long that took. It
+// stops the test after timeout.
 func (w *Env) WaitUntil(what string, timeout time.Duration, cond func() bool) time.Duration {
 	w.T.Helper()
 	start := time.Now()

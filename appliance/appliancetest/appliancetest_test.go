@@ -13,22 +13,23 @@ import (
 	"redhen/provision/p2p/p2ptest"
 )
 
-// randomBytes returns n bytes that follow from the seed.
+// randomBytes returns n pseudo-random bytes that depend only on the seed.
 func randomBytes(seed byte, n int) []byte {
 	b := make([]byte, n)
 	rand.NewChaCha8([32]byte{seed}).Read(b)
 	return b
 }
 
-// threeHouseEnv are three houses: oak has a public address, mill and hill are behind NATs.
+// threeHouseEnv is a circle of three houses. The box oak has a public address, and mill and hill
+// are behind NATs.
 type threeHouseEnv struct {
 	*appliancetest.Env
 	oak, mill, hill        *appliancetest.Box
 	millRouter, hillRouter *p2ptest.Router
 }
 
-// withThreeHouses runs a test in simulated time with three houses that are a circle, and
-// an account without a box, zoe.
+// withThreeHouses runs fn in simulated time with a circle of three houses. The user zoe has an
+// account but no box.
 func withThreeHouses(t *testing.T, fn func(t *testing.T, c threeHouseEnv)) {
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
@@ -46,8 +47,8 @@ func withThreeHouses(t *testing.T, fn func(t *testing.T, c threeHouseEnv)) {
 	})
 }
 
-// Three houses, two of them behind port-restricted NATs, become one circle by
-// tickets alone, and grow to three voters without anybody's doing.
+// TestCircle_FormsBehindNATs checks that three houses, two of them behind port-restricted NATs,
+// form a circle using only tickets. Every shard must then grow to three voters automatically.
 func TestCircle_FormsBehindNATs(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		for i, box := range c.Boxes() {

@@ -21,13 +21,13 @@ func TestBalance_AddedHousesTakeTheirShare(t *testing.T) {
 		c.WaitForReplication(3, 5*time.Minute)
 		c.StartBox("pond", "Pond Way", c.Net.AddMachine()).Join(c.oak, "dora")
 		c.StartBox("dale", "Dale Farm", c.Net.AddMachine()).Join(c.oak, "emil")
-		time.Sleep(time.Minute) // the new keepers' spaces get their copies
+		time.Sleep(time.Minute) // lets the new keepers' spaces replicate
 		var spacesPerBox []int
 		c.WaitUntil("the load is even", 30*time.Minute, func() bool {
 			time.Sleep(time.Second)
 			spacesPerBox = nil
 			for _, b := range c.Boxes() {
-				spacesPerBox = append(spacesPerBox, len(b.NodeStatus().Shards)-1) // without the circle's own
+				spacesPerBox = append(spacesPerBox, len(b.NodeStatus().Shards)-1) // not counting the circle shard
 				checkThreeCopies(t, b)
 			}
 			return 2*slices.Max(spacesPerBox) <= 3*slices.Min(spacesPerBox)
@@ -39,7 +39,8 @@ func TestBalance_AddedHousesTakeTheirShare(t *testing.T) {
 	})
 }
 
-// checkThreeCopies wants no space that a box leads to have fewer than three voters with all bytes.
+// checkThreeCopies stops the test if a shard that the box leads has fewer than three voters that
+// have all chunks.
 func checkThreeCopies(t *testing.T, b *appliancetest.Box) {
 	for _, sh := range b.LedShards() {
 		if completeVoters := slices.DeleteFunc(sh.Members, func(m raftnode.MemberStatus) bool { return !m.Voter || m.ProgressKnown && m.MissingChunks }); len(completeVoters) < 3 {

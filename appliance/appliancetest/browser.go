@@ -14,22 +14,24 @@ import (
 	"sync"
 )
 
-// Origin is where a Browser takes the pages to be, at whichever house.
+// Origin is the origin at which a Browser requests the web UI, whichever box answers.
 const Origin = "http://localhost"
 
-// Browser asks for pages, keeps cookies and follows where it is led. The World needs Config.EnableWebUI.
+// Browser is a simulated web browser that stores cookies and follows redirects. It requires
+// Config.EnableWebUI.
 type Browser struct {
-	// TargetBox is the box that answers. It may be changed, as when a name leads to another house.
+	// TargetBox is the box that answers. A test may change it to simulate a host name that resolves
+	// to another house.
 	TargetBox *Box
-	// ClientAddr is its address.
+	// ClientAddr is the address from which the requests appear to come.
 	ClientAddr netip.Addr
-	// SimulateTLS has its requests count as encrypted.
+	// SimulateTLS makes the box treat the requests as HTTPS requests.
 	SimulateTLS bool
 
 	client *http.Client
 }
 
-// NewBrowser returns one in the house of a box, that has never seen the circle.
+// NewBrowser returns a browser without cookies on the home network of the box.
 func (b *Box) NewBrowser() *Browser {
 	jar, _ := cookiejar.New(nil) // never fails
 	br := &Browser{TargetBox: b, ClientAddr: netip.MustParseAddr("192.168.1.20")}
@@ -42,7 +44,7 @@ func (b *Box) NewBrowser() *Browser {
 	return br
 }
 
-// LoggedInBrowser returns a Browser of somebody.
+// LoggedInBrowser returns a new Browser in which the given user has logged in.
 func (b *Box) LoggedInBrowser(login string) *Browser {
 	b.env.T.Helper()
 	br := b.NewBrowser()
@@ -52,16 +54,17 @@ func (b *Box) LoggedInBrowser(login string) *Browser {
 	return br
 }
 
-// Response is an answer.
+// Response is an HTTP response whose body has been read completely.
 type Response struct {
 	Status int
-	// Path is where the browser was led.
+	// Path is the path of the final request, after all redirects.
 	Path   string
 	Header http.Header
 	Body   string
 }
 
-// Send sends a request with pairs of a header and its value. The caller closes the body of the answer.
+// Send sends a request and returns the raw response. The header arguments alternate between names
+// and values. The caller must close the response body.
 func (br *Browser) Send(ctx context.Context, method, target string, body io.Reader, header ...string) (*http.Response, error) {
 	r, err := http.NewRequestWithContext(ctx, method, Origin+target, body)
 	if err != nil {
@@ -74,7 +77,7 @@ func (br *Browser) Send(ctx context.Context, method, target string, body io.Read
 	return br.client.Do(r)
 }
 
-// Do is Open for an answer that has to come whole.
+// Do is like Send, but reads the whole response and stops the test on an error.
 func (br *Browser) Do(method, target string, body io.Reader, header ...string) Response {
 	t := br.TargetBox.env.T
 	t.Helper()
@@ -90,13 +93,13 @@ func (br *Browser) Do(method, target string, body io.Reader, header ...string) R
 	return Response{res.StatusCode, res.Request.URL.Path, res.Header, string(b)}
 }
 
-// Get asks for a page.
+// Get sends a GET request.
 func (br *Browser) Get(target string) Response {
 	br.TargetBox.env.T.Helper()
 	return br.Do(http.MethodGet, target, nil)
 }
 
-// Post sends a form with pairs of a field and its value.
+// Post submits a form. The fields arguments alternate between names and values.
 func (br *Browser) Post(target string, fields ...string) Response {
 	br.TargetBox.env.T.Helper()
 	form := url.Values{}
@@ -106,7 +109,8 @@ func (br *Browser) Post(target string, fields ...string) Response {
 	return br.Do(http.MethodPost, target, strings.NewReader(form.Encode()), "Content-Type", "application/x-www-form-urlencoded")
 }
 
-// pipeListener is the port of a box's pages, without a socket.
+// pipeListener is the in-memory listener for the web UI of a box. Its connections are pipes and not
+// sockets.
 type pipeListener struct {
 	conns     chan net.Conn
 	closed    chan struct{}
@@ -151,7 +155,7 @@ func (d *pipeListener) Close() error {
 // Addr implements net.Listener.
 func (d *pipeListener) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 80} }
 
-// remoteAddrConn is a line that comes from an address.
+// remoteAddrConn is a connection that reports a chosen remote address.
 type remoteAddrConn struct {
 	net.Conn
 	remoteAddr netip.Addr
@@ -162,18 +166,20 @@ func (c remoteAddrConn) RemoteAddr() net.Addr {
 	return net.TCPAddrFromAddrPort(netip.AddrPortFrom(c.remoteAddr, 4711))
 }
 
-// fakeTLSConn is a connection for which net/http sets Request.TLS.
+// fakeTLSConn is an unencrypted connection for which net/http sets Request.TLS.
 type fakeTLSConn struct{ net.Conn }
 
-// ConnectionState is what net/http asks for.
+// ConnectionState is the method from which net/http fills in Request.TLS.
 func (fakeTLSConn) ConnectionState() tls.ConnectionState {
 	return tls.ConnectionState{HandshakeComplete: true}
 }
 
-// lenientWriteConn is a line that takes bytes as a socket does, also when the other end has answered early and left.
+// lenientWriteConn is a connection that accepts writes as a socket does, even if the server has
+// already responded and closed its end.
 type lenientWriteConn struct{ net.Conn }
 
-// Write implements net.Conn. That the line has ended shows when it is read.
+// Write implements net.Conn. It ignores errors, because the next read reveals that the connection
+// is closed.
 func (b lenientWriteConn) Write(p []byte) (int, error) {
 	b.Conn.Write(p)
 	return len(p), nil

@@ -11,7 +11,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// StartBoxFromCard starts a fresh box on a spot, from a card with settings.
+// StartBoxFromCard adds a new box on the given machine and starts it from an SD card that holds the
+// given settings.
 func (w *Env) StartBoxFromCard(s seed.Seed, machine *p2ptest.Machine) *Box {
 	w.T.Helper()
 	b := &Box{Name: s.BoxName, House: s.HouseName, Machine: machine, Log: &LogBuffer{}, StateDir: filepath.Join(w.tempDir, s.BoxName), BootDir: filepath.Join(w.tempDir, s.BoxName+".card"), env: w}
@@ -24,7 +25,7 @@ func (w *Env) StartBoxFromCard(s seed.Seed, machine *p2ptest.Machine) *Box {
 	return b
 }
 
-// WriteCardFile puts a file onto the box's card; it is read at the next start.
+// WriteCardFile writes a file to the box's SD card. The box reads the file at its next start.
 func (b *Box) WriteCardFile(name string, content []byte) {
 	b.env.T.Helper()
 	if err := os.WriteFile(filepath.Join(b.BootDir, name), content, 0o600); err != nil {
@@ -32,7 +33,7 @@ func (b *Box) WriteCardFile(name string, content []byte) {
 	}
 }
 
-// ReadCardFile returns a file of the box's card.
+// ReadCardFile returns the content of a file on the box's SD card.
 func (b *Box) ReadCardFile(name string) []byte {
 	b.env.T.Helper()
 	content, err := os.ReadFile(filepath.Join(b.BootDir, name))
@@ -42,7 +43,8 @@ func (b *Box) ReadCardFile(name string) []byte {
 	return content
 }
 
-// RecentEvents are the newest lines of the diary at this box.
+// RecentEvents returns the newest entries of the circle's event log on this box, formatted for
+// display.
 func (b *Box) RecentEvents() (lines []status.EventLine) {
 	b.env.T.Helper()
 	err := b.Node().ViewCircleState(func(v circlestate.View) error {

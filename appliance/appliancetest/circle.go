@@ -10,18 +10,19 @@ import (
 	"redhen/provision/pair"
 )
 
-// PasswordFor is that of the account of a login name.
+// PasswordFor returns the password that tests use for the given login name.
 func PasswordFor(login string) string { return login + " likes old hens" }
 
-// UserFor is somebody with a login name.
+// UserFor returns the details of a test user with the given login name.
 func UserFor(login string) circle.UserDetails {
 	return circle.UserDetails{Login: login, FullName: "The person " + login, Password: PasswordFor(login)}
 }
 
-// Location says what the box is called and where it stands.
+// Location returns the names of the box and of its house.
 func (b *Box) Location() circle.BoxLocation { return circle.BoxLocation{House: b.House, Box: b.Name} }
 
-// CreateCircle begins a circle of this box.
+// CreateCircle creates a new circle with this box as its only member. The argument keeper is the
+// login name of the box's keeper.
 func (b *Box) CreateCircle(name, keeper string) {
 	b.env.T.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
@@ -32,7 +33,7 @@ func (b *Box) CreateCircle(name, keeper string) {
 	b.KeeperLogin = keeper
 }
 
-// CreateTicket makes a ticket and returns its text.
+// CreateTicket creates a ticket with which another box can join the circle, and returns its text.
 func (b *Box) CreateTicket() string {
 	b.env.T.Helper()
 	t, err := b.Circle().InviteBox(0)
@@ -42,7 +43,7 @@ func (b *Box) CreateTicket() string {
 	return t.Text()
 }
 
-// JoinAttempt is a box that asks to join.
+// JoinAttempt is a request of a box to join a circle, which runs in the background.
 type JoinAttempt struct {
 	box    *Box
 	result chan error
@@ -52,12 +53,13 @@ type JoinAttempt struct {
 	lastProgress pair.JoinProgress
 }
 
-// StartJoin begins to join with a ticket.
+// StartJoin starts to join a circle with the given ticket, and returns at once.
 func (b *Box) StartJoin(ticket, keeper string) *JoinAttempt {
 	return b.StartJoinAs(ticket, b.Location(), UserFor(keeper))
 }
 
-// StartJoinAs begins to join under names of one's choice.
+// StartJoinAs is like StartJoin, but lets the caller choose the box name, the house name and the
+// keeper's details.
 func (b *Box) StartJoinAs(ticket string, place circle.BoxLocation, keeper circle.UserDetails) *JoinAttempt {
 	ctx, cancel := context.WithCancel(context.Background())
 	a := &JoinAttempt{box: b, result: make(chan error, 1), cancel: cancel}
@@ -73,14 +75,15 @@ func (a *JoinAttempt) recordProgress(p pair.JoinProgress) {
 	a.lastProgress = p
 }
 
-// Progress is what the joiner's page shows now.
+// Progress returns the progress that the web UI of the joining box currently shows.
 func (a *JoinAttempt) Progress() pair.JoinProgress {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.lastProgress
 }
 
-// WaitForResult waits for the end of asking, two minutes at most.
+// WaitForResult waits for the attempt to finish and returns its result. It stops the test after two
+// minutes.
 func (a *JoinAttempt) WaitForResult() error {
 	a.box.env.T.Helper()
 	select {
@@ -94,13 +97,14 @@ func (a *JoinAttempt) WaitForResult() error {
 	}
 }
 
-// Cancel gives up asking.
+// Cancel aborts the attempt and returns its result.
 func (a *JoinAttempt) Cancel() error {
 	a.cancel()
 	return <-a.result
 }
 
-// WaitUntilPending waits until the box waits at the inviter, with the same words on both sides.
+// WaitUntilPending waits until the inviter lists the box as waiting for approval. It then checks
+// that both boxes show the same verification words.
 func (a *JoinAttempt) WaitUntilPending(inviter *Box) {
 	a.box.env.T.Helper()
 	var joinerWords, inviterWords []pair.VerificationWord
@@ -118,14 +122,14 @@ func (a *JoinAttempt) WaitUntilPending(inviter *Box) {
 	}
 }
 
-// Join brings the box into the inviter's circle, by the text of a ticket and after
-// the words were compared. It returns when the circle is known here.
+// Join adds the box to the inviter's circle. It creates a ticket, compares the verification words
+// and approves the request. It returns once this box has the circle state.
 func (b *Box) Join(inviter *Box, keeper string) {
 	b.env.T.Helper()
 	b.JoinAs(inviter, b.Location(), keeper)
 }
 
-// JoinAs is Join at a place of one's choice.
+// JoinAs is like Join, but lets the caller choose the names of the box and of its house.
 func (b *Box) JoinAs(inviter *Box, place circle.BoxLocation, keeper string) {
 	b.env.T.Helper()
 	a := b.StartJoinAs(inviter.CreateTicket(), place, UserFor(keeper))
@@ -142,7 +146,7 @@ func (b *Box) JoinAs(inviter *Box, place circle.BoxLocation, keeper string) {
 	b.env.WaitUntil(b.Name+" knows its circle", time.Minute, func() bool { return b.BoxInfo().Claimed })
 }
 
-// AddAccount makes an account without a box.
+// AddAccount creates an account for a user who keeps no box.
 func (b *Box) AddAccount(login string) {
 	b.env.T.Helper()
 	keeper, err := b.Circle().Account(b.KeeperLogin)

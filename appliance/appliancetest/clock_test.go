@@ -15,7 +15,8 @@ import (
 	"redhen/provision/p2p/p2ptest"
 )
 
-// connectionStatusTo is how the report of a box explains the way to a house.
+// connectionStatusTo returns the description of the connection to a house from the status report of
+// box b.
 func connectionStatusTo(t *testing.T, b *appliancetest.Box, house string) status.ConnectivityDiagnosis {
 	t.Helper()
 	r, err := b.StatusMonitor().Report(t.Context())
@@ -31,8 +32,9 @@ func connectionStatusTo(t *testing.T, b *appliancetest.Box, house string) status
 	return status.ConnectivityDiagnosis{}
 }
 
-// Rule: a box that starts with its clock behind, as one does that has no chip for it, and
-// reaches nobody says that its clock is the reason, as long as it is.
+// TestStatus_ReportsWrongClock starts a box whose clock is behind, as happens without a real-time
+// clock. While the box reaches no other box, its status must name the clock as the reason, but only
+// for as long as the clock is wrong.
 func TestStatus_ReportsWrongClock(t *testing.T) {
 	disk := filepath.Join(t.TempDir(), "mill")
 	synctest.Test(t, func(t *testing.T) {
@@ -50,7 +52,7 @@ func TestStatus_ReportsWrongClock(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
-	synctest.Test(t, func(t *testing.T) { // another clock, which begins where the first one did
+	synctest.Test(t, func(t *testing.T) { // a new bubble restarts the clock at its initial time
 		w := appliancetest.New(t, appliancetest.Config{})
 		mill := w.StartBox("mill", "Mill Lane", w.Net.AddMachine())
 		mill.Destroy()
@@ -66,7 +68,7 @@ func TestStatus_ReportsWrongClock(t *testing.T) {
 		if clockLag := mill.Host().Reachability().ClockLag; clockLag < 20*time.Minute || clockLag > 40*time.Minute {
 			t.Errorf("the clock is behind by %v", clockLag)
 		}
-		time.Sleep(45 * time.Minute) // the clock is right now, or as good
+		time.Sleep(45 * time.Minute) // by then the clock is right, or nearly so
 		if connection := connectionStatusTo(t, mill, "Oak Street"); connection.Code == status.DiagnosisClockBehind || connection.Code == status.DiagnosisDirect {
 			t.Errorf("with the clock right again, and nobody there: %+v", connection)
 		}

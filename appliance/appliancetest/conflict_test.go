@@ -34,7 +34,7 @@ func lookUpAccountID(t *testing.T, b *appliancetest.Box, login string) (id ident
 	return id
 }
 
-// eventLogFor is the diary as somebody reads it.
+// eventLogFor returns the event log as the given user sees it.
 func eventLogFor(t *testing.T, b *appliancetest.Box, login string) string {
 	t.Helper()
 	lines, err := b.StatusMonitor().EventLogFor(lookUpAccountID(t, b, login), i18n.English(), 100)
@@ -44,11 +44,12 @@ func eventLogFor(t *testing.T, b *appliancetest.Box, login string) string {
 	return fmt.Sprint(lines)
 }
 
-// davClient is a program of ada's, logged in at the WebDAV door of a box.
+// davClient is a WebDAV client that is logged in to a box as the user ada. It also provides the
+// authentication and the spaces for the WebDAV handler.
 type davClient struct {
 	*appliancetest.Box
 	t          *testing.T
-	draftCount int // saved under If-Match before the text
+	draftCount int // number of drafts saved with If-Match before the final text
 }
 
 func (s davClient) Authenticate(http.Header, *http.Request) (ident.AccountID, error) {
@@ -59,7 +60,7 @@ func (davClient) SpaceNames(context.Context, ident.AccountID) ([]string, error) 
 	return []string{"ada"}, nil
 }
 
-// mustRequest sends a request that must get a yes.
+// mustRequest sends a request and stops the test unless the response has a 2xx status.
 func (s davClient) mustRequest(method, url, body string, header ...string) *httptest.ResponseRecorder {
 	s.t.Helper()
 	r, response := httptest.NewRequestWithContext(s.t.Context(), method, url, strings.NewReader(body)), httptest.NewRecorder()
@@ -73,7 +74,7 @@ func (s davClient) mustRequest(method, url, body string, header ...string) *http
 	return response
 }
 
-// visibleContents returns what all files in all folders say.
+// visibleContents returns the set of the contents of all files in all folders.
 func (s davClient) visibleContents() map[string]bool {
 	var list struct {
 		URLs []string `xml:"response>href"`
@@ -90,10 +91,11 @@ func (s davClient) visibleContents() map[string]bool {
 	return texts
 }
 
-// davOperations are what programs do to a folder that has sub/f. The first six save a text.
+// davOperations lists what clients do to a folder that contains the file sub/f. The first six
+// operations save a text.
 var davOperations = []string{"if-match", "plain", "if-none-match", "by-rename", "by-copy", "move-in", "remove", "remove-folder", "replace-folder", "move", "lock"}
 
-// perform does a deed, and reports whether that has saved the text.
+// perform performs one of davOperations, and reports whether the operation saved the text.
 func (s davClient) perform(operation, dir, text string) bool {
 	file, tempPath := dir+"/sub/f", dir+"-"+s.Box.Name
 	switch operation {
@@ -132,8 +134,9 @@ func (s davClient) perform(operation, dir, text string) bool {
 
 func savesText(operation string) bool { return slices.Contains(davOperations[:6], operation) }
 
-// Rule: whatever a house apart and the others do to the same file, what either has saved last is in a
-// folder at every house afterwards, and its owner alone is told.
+// TestConflict_EveryAcknowledgedWriteStaysVisible runs every pair of operations on the same file,
+// one in a partitioned house and one in the other houses. Afterwards, the last text that each side
+// saved must be in some folder in every house. Only the owner of the file may be notified.
 func TestConflict_EveryAcknowledgedWriteStaysVisible(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := appliancetest.New(t, appliancetest.Config{})

@@ -21,10 +21,12 @@ import (
 	"redhen/provision/testtier"
 )
 
-// markerUser is the person whose files are looked at. Her name is in the circle's records, and in the names of her files.
+// markerUser is the user whose files the test checks. The name occurs in the circle state and in
+// the names of her files, so it also marks the places where bits are flipped.
 const markerUser = "zenobia"
 
-// The table under "Damage" in raftnode/DESIGN.md says what whole boxes do.
+// TestDamage_MatchesDesignTable checks that complete boxes behave as the table under "Damage" in
+// raftnode/DESIGN.md specifies.
 func TestDamage_MatchesDesignTable(t *testing.T) {
 	design, err := os.ReadFile("../../raftnode/DESIGN.md")
 	must(t, err)
@@ -43,18 +45,19 @@ func TestDamage_MatchesDesignTable(t *testing.T) {
 	}
 }
 
-// savedDisks are the disks of a circle that is off; the first box is the one to be harmed.
+// savedDisks holds copies of the state directories of a stopped circle. The first box is the one
+// that the test damages.
 type savedDisks struct {
 	dir             string
 	boxCount        int
-	stoppedAt       time.Time         // it ran
-	replicatedFiles map[string][]byte // that all houses have
-	pendingFiles    map[string][]byte // that were written while the first was apart
+	stoppedAt       time.Time
+	replicatedFiles map[string][]byte // replicatedFiles that all houses have
+	pendingFiles    map[string][]byte // files written while the first box was partitioned
 }
 
 func (c *savedDisks) earlierCopyDir() string { return filepath.Join(c.dir, "yesterday") }
 
-// newEnv has boxes that are off, at the same addresses each time.
+// newEnv returns an environment with stopped boxes, which get the same addresses on every call.
 func (c *savedDisks) newEnv(t *testing.T) *appliancetest.Env {
 	w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 5 * time.Millisecond}})
 	for _, name := range []string{"oak", "mill", "hill"}[:c.boxCount] {
@@ -63,7 +66,8 @@ func (c *savedDisks) newEnv(t *testing.T) *appliancetest.Env {
 	return w
 }
 
-// prepareSavedDisks has a circle live for two days.
+// prepareSavedDisks runs a circle through two rounds of activity ("days") and saves the disks of
+// its boxes. It also saves the disk of the first box after the first round.
 func prepareSavedDisks(t *testing.T, boxes int) *savedDisks {
 	c := &savedDisks{dir: t.TempDir(), boxCount: boxes, replicatedFiles: map[string][]byte{}, pendingFiles: map[string][]byte{}}
 	synctest.Test(t, func(t *testing.T) {
@@ -90,7 +94,8 @@ func prepareSavedDisks(t *testing.T, boxes int) *savedDisks {
 	return c
 }
 
-// simulateDay has the first box write, together and then apart, and go off.
+// simulateDay makes the first box write files, first while connected and then while partitioned,
+// and then stops the box.
 func (c *savedDisks) simulateDay(w *appliancetest.Env, day byte) {
 	oak := w.Boxes()[0]
 	write := func(into map[string][]byte, size int) {
@@ -104,7 +109,7 @@ func (c *savedDisks) simulateDay(w *appliancetest.Env, day byte) {
 	oak.CreateTicket()
 	write(c.replicatedFiles, 100)
 	write(c.replicatedFiles, 100_000)
-	time.Sleep(2 * time.Minute) // simulated: notes are written
+	time.Sleep(2 * time.Minute) // simulated time in which the boxes write their state files
 	if c.boxCount > 1 {
 		oak.Machine.SetUnplugged(true)
 		time.Sleep(15 * time.Second)
@@ -114,7 +119,7 @@ func (c *savedDisks) simulateDay(w *appliancetest.Env, day byte) {
 	oak.Stop()
 }
 
-// damageCase is one thing to try.
+// damageCase is one combination of damaged files, kind of damage and peer situation.
 type damageCase struct {
 	*savedDisks
 	row       corrupt.Row
@@ -123,7 +128,8 @@ type damageCase struct {
 	situation corrupt.PeerSituation
 }
 
-// damageCasesForRow returns what is tried of the nth row.
+// damageCasesForRow returns the cases to run for row n of the table. The nightly tier runs all
+// cases, and the other tiers run one.
 func damageCasesForRow(row corrupt.Row, n int) (list []damageCase) {
 	groups := []corrupt.FileGroup{row.CombinedFileGroup()}
 	if testtier.Night {
@@ -139,13 +145,14 @@ func damageCasesForRow(row corrupt.Row, n int) (list []damageCase) {
 		}
 	}
 	if !testtier.Night {
-		return list[n*7%len(list):][:1] // 7 shares no factor with the number of cells
+		return list[n*7%len(list):][:1] // 7 is coprime to the number of cases
 	}
 	return list
 }
 
+// run restores the saved disks, applies the damage, starts the boxes and checks the result.
 func (c damageCase) run(t *testing.T) {
-	time.Sleep(time.Until(c.stoppedAt) + time.Minute) // simulated
+	time.Sleep(time.Until(c.stoppedAt) + time.Minute) // simulated time
 	w := c.newEnv(t)
 	for _, b := range w.Boxes() {
 		must(t, corrupt.CopyStateDir(b.StateDir, filepath.Join(c.dir, b.Name)))
@@ -176,6 +183,7 @@ func startAll(boxes []*appliancetest.Box) {
 	}
 }
 
+// mustNotBeClaimable stops the test if a stranger can claim the box as if it were new.
 func mustNotBeClaimable(t *testing.T, b *appliancetest.Box) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -184,7 +192,8 @@ func mustNotBeClaimable(t *testing.T, b *appliancetest.Box) {
 	}
 }
 
-// checkInitialBehavior holds the box against the table, and returns the files that must be everywhere in the end.
+// checkInitialBehavior compares the behavior of the box just after its start with the table. It
+// returns the files that must eventually be on all boxes.
 func (c damageCase) checkInitialBehavior(t *testing.T, b *appliancetest.Box) map[string][]byte {
 	files := maps.Clone(c.replicatedFiles)
 	maps.Copy(files, c.pendingFiles)
@@ -206,11 +215,12 @@ func (c damageCase) checkInitialBehavior(t *testing.T, b *appliancetest.Box) map
 	return files
 }
 
-// mustReportFaults gives the box six minutes to say what the table has, and nothing else.
+// mustReportFaults waits up to six minutes for the box to report the faults that the table lists,
+// and no others.
 func (c damageCase) mustReportFaults(t *testing.T, b *appliancetest.Box) {
 	var err error
 	for range 72 {
-		time.Sleep(5 * time.Second) // simulated
+		time.Sleep(5 * time.Second) // simulated time
 		if err = c.row.Expectations[c.situation].CheckFaults(reportedFaults(t, b), c.situation.BaselineFaults()...); err == nil {
 			return
 		}
@@ -218,7 +228,8 @@ func (c damageCase) mustReportFaults(t *testing.T, b *appliancetest.Box) {
 	t.Error(err)
 }
 
-// countReadableFiles returns how many of the files can be read. None may have other bytes.
+// countReadableFiles returns how many of the files are readable, and the errors for the rest. It
+// fails the test if a file has the wrong content.
 func countReadableFiles(t *testing.T, b *appliancetest.Box, files map[string][]byte) (read int, readErr error) {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
@@ -242,11 +253,12 @@ func countReadableFiles(t *testing.T, b *appliancetest.Box, files map[string][]b
 	return read, readErr
 }
 
-// mustRecover waits until all houses have equal states, and the first has all files on its own disk.
+// mustRecover waits until all houses have identical states, and then checks that the first box has
+// all files on its own disk.
 func mustRecover(t *testing.T, w *appliancetest.Env, files map[string][]byte) {
 	oak, peers := w.Boxes()[0], w.Boxes()[1:]
 	w.WaitUntil("all are whole, with equal states", 5*time.Minute, func() bool {
-		time.Sleep(time.Second) // simulated
+		time.Sleep(time.Second) // simulated time
 		return !slices.ContainsFunc(peers, func(b *appliancetest.Box) bool { return !haveSameStates(b, oak) }) && w.IsFullyReplicated(3)
 	})
 	oak.Machine.SetUnplugged(true)

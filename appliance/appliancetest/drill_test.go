@@ -16,7 +16,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// seesOnline reports whether a box hears another.
+// seesOnline reports whether the observer considers the box with the given ID to be online.
 func seesOnline(observer *appliancetest.Box, id ident.BoxID) bool {
 	for _, b := range observer.NodeStatus().Boxes {
 		if b.Box == id {
@@ -26,7 +26,8 @@ func seesOnline(observer *appliancetest.Box, id ident.BoxID) bool {
 	return false
 }
 
-// runDrill has a house play dead, and returns the report and the stages that were told.
+// runDrill runs a drill in which the given house simulates an outage. It returns the report and the
+// stages that the drill passed through.
 func runDrill(t *testing.T, box *appliancetest.Box, house, keeper string) (drill.Report, []string, error) {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
@@ -35,9 +36,10 @@ func runDrill(t *testing.T, box *appliancetest.Box, house, keeper string) (drill
 	return r, stages, err
 }
 
-// A house plays dead for a minute; meanwhile the others log in, read and write, and
-// its own people carry on at home. It comes back by itself, and every box has the
-// signed report.
+// TestDrill_SimulatesOutageAndReports runs a drill in which one house simulates an outage for a
+// minute. Meanwhile the other houses must log in, read and write, and the users of the silent house
+// must be able to keep working locally. The house must come back automatically, and every box must
+// have the signed report.
 func TestDrill_SimulatesOutageAndReports(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		mill := c.mill.ID()
@@ -81,6 +83,7 @@ func TestDrill_SimulatesOutageAndReports(t *testing.T) {
 	})
 }
 
+// eventsOfKind returns the entries of the given kind in the event log of box b.
 func eventsOfKind(t *testing.T, b *appliancetest.Box, kind string) (rows []circlestate.Event) {
 	err := b.Node().ViewCircleState(func(v circlestate.View) error {
 		for _, e := range v.Events(circlestate.MaxEvents) {
@@ -96,8 +99,8 @@ func eventsOfKind(t *testing.T, b *appliancetest.Box, kind string) (rows []circl
 	return rows
 }
 
-// The house that plays dead needs nobody to end it: the box that ordered it burns,
-// or the box itself starts again.
+// TestDrill_EndsAutomatically checks that the silent house ends a drill without help, both when the
+// box that ordered the drill crashes and when the silent box itself restarts.
 func TestDrill_EndsAutomatically(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		mill, hill := c.mill.ID(), c.hill.ID()
@@ -134,8 +137,9 @@ func TestDrill_EndsAutomatically(t *testing.T) {
 	})
 }
 
-// A keeper may refuse drills for his own box; a house that is unknown, one's own, or
-// in a circle that is hurt, does not play dead either, and nothing happens.
+// TestDrill_RefusesInvalidRequests checks that a keeper can refuse drills for their own box. A
+// drill must also be refused, without any effect, for an unknown house, for the caller's own house,
+// and while another house is offline.
 func TestDrill_RefusesInvalidRequests(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		if err := c.hill.Drills().SetConsent(t.Context(), false); err != nil {

@@ -20,10 +20,11 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// evictionNoticeDay is how long a day of a notice takes in these tests.
+// evictionNoticeDay is the duration of one day of an eviction notice period in these tests.
 const evictionNoticeDay = 24 * 30 * time.Millisecond
 
-// evictionEnv are houses with pages, and an account without a box: zoe, who has a photo.
+// evictionEnv is a circle with the web UI enabled. The user zoe has an account and one photo, but
+// no box.
 type evictionEnv struct {
 	*appliancetest.Env
 	keeperSessions map[*appliancetest.Box]evictionSession
@@ -46,7 +47,8 @@ func withEvictionEnv(t *testing.T, n int, fn func(t *testing.T, h evictionEnv, b
 	})
 }
 
-// evictionSession is somebody who is logged in, and sighted what they were answered.
+// evictionSession is the browser of a logged-in user. An evictionPage is a response that such a
+// user received.
 type (
 	evictionSession struct {
 		*appliancetest.Browser
@@ -69,7 +71,8 @@ func (v evictionSession) postForm(path string, form ...string) evictionPage {
 	return evictionPage{v.Post(path, form...), v}
 }
 
-// clientRequest is a program that was just started: it has the password, and no cookie.
+// clientRequest sends a request as a newly started client does, with the user's password and
+// without cookies.
 func (v evictionSession) clientRequest(method, path, body string, header ...string) evictionPage {
 	credentials := base64.StdEncoding.EncodeToString([]byte(v.login + ":" + appliancetest.PasswordFor(v.login)))
 	return evictionPage{v.TargetBox.NewBrowser().Do(method, path, strings.NewReader(body), append(header, "Authorization", "Basic "+credentials)...), v}
@@ -96,7 +99,8 @@ func (h evictionEnv) keeperSession(b *appliancetest.Box) evictionSession {
 	return h.keeperSessions[b]
 }
 
-// setHostedUsers has a keeper tick all keepers under "My box", and these people.
+// setHostedUsers makes the keeper of box b submit the "My box" form, so that the box stores the
+// files of all keepers and of the given users only.
 func (h evictionEnv) setHostedUsers(b *appliancetest.Box, users ...string) evictionPage {
 	var form []string
 	for _, login := range append(users, "ada", "bert", "carl") {
@@ -112,16 +116,18 @@ func (h evictionEnv) statusReport(box *appliancetest.Box) (status.Report, status
 	return r, s
 }
 
-// checkAfterDays lets days pass, and checks how many copies are under notice then.
+// checkAfterDays lets the given number of days pass. It then checks that zoe's space is not lost,
+// and that wantEvictions of its copies are in their notice period.
 func (h evictionEnv) checkAfterDays(days time.Duration, box *appliancetest.Box, wantEvictions int) {
 	h.T.Helper()
-	time.Sleep(days * evictionNoticeDay) // simulated
+	time.Sleep(days * evictionNoticeDay) // simulated time
 	if _, s := h.statusReport(box); len(s.Evictions) != wantEvictions || s.Lost {
 		h.T.Fatalf("after %d days: %+v, want %d copies under notice", days, s, wantEvictions)
 	}
 }
 
-// waitUntilSpaceLost waits, for two weeks at most: the circle looks every few seconds, which are days here.
+// waitUntilSpaceLost waits until zoe's space is reported as lost. It allows two weeks, because the
+// circle checks only every few seconds, which are days in these tests.
 func (h evictionEnv) waitUntilSpaceLost(box *appliancetest.Box) {
 	h.T.Helper()
 	h.WaitUntil("it is lost", 14*evictionNoticeDay, func() bool { _, s := h.statusReport(box); return s.Lost })
@@ -133,6 +139,8 @@ func listAsDesktopClient(v evictionSession) evictionPage {
 	return v.clientRequest("PROPFIND", "/remote.php/dav/files/zoe/", fingerprintPropfind, "Depth", "1", "User-Agent", "Mozilla/5.0 (Linux) mirall/3.7.3")
 }
 
+// checkFrontendsReportLostSpace checks that every frontend answers with status 503 and says that
+// zoe's files are lost.
 func checkFrontendsReportLostSpace(t *testing.T, zoe evictionSession) {
 	t.Helper()
 	for frontend, response := range map[string]evictionPage{
@@ -158,7 +166,9 @@ func zipEntryNames(t *testing.T, s evictionPage) (names []string) {
 	return names
 }
 
-// All refuse zoe. She reads of it after 40 days, has 30 more, and begins anew when a keeper thinks better of it.
+// TestEviction_RemovesLastCopyThirtyDaysAfterOwnerReadsNotice makes all keepers refuse zoe's files.
+// She reads the notice after 40 days, and the last copy must be removed 30 days later. She can then
+// reset her space once a keeper accepts her files again.
 func TestEviction_RemovesLastCopyThirtyDaysAfterOwnerReadsNotice(t *testing.T) {
 	withEvictionEnv(t, 2, func(t *testing.T, h evictionEnv, boxes []*appliancetest.Box) {
 		oak, mill := boxes[0], boxes[1]
@@ -182,7 +192,7 @@ func TestEviction_RemovesLastCopyThirtyDaysAfterOwnerReadsNotice(t *testing.T) {
 		h.waitUntilSpaceLost(mill)
 		checkFrontendsReportLostSpace(t, zoe)
 		home := zoe.getPage("/").mustContain("All yours is lost", "the notice for the last copy has run out", "Begin anew", "Nothing can be shown")
-		mustRespondWith(t, home.Response, http.StatusOK, "data-lost") // which hides "Add photos"
+		mustRespondWith(t, home.Response, http.StatusOK, "data-lost") // this attribute hides "Add photos"
 		h.keeperSession(oak).getPage("/box").mustContain("They can begin anew once you tick them.")
 		zoe.postForm("/lost/zoe").mustContain("First a house must be willing")
 		if s := h.keeperSession(oak).postForm("/lost/zoe"); s.Status != http.StatusNotFound {
@@ -199,7 +209,10 @@ func TestEviction_RemovesLastCopyThirtyDaysAfterOwnerReadsNotice(t *testing.T) {
 	})
 }
 
-// A member of zoe's album is told, and begins no notice by reading. A tick ends it; the next one waits 60 days and lasts 30.
+// TestEviction_UnreadNoticeStartsAfterSixtyDays checks that a member of zoe's album is notified of
+// an eviction, but does not start the notice period by reading the notice. Accepting zoe's files
+// again cancels the eviction. The next eviction must wait 60 days for her to read the notice, and
+// then 30 more.
 func TestEviction_UnreadNoticeStartsAfterSixtyDays(t *testing.T) {
 	withEvictionEnv(t, 1, func(t *testing.T, h evictionEnv, boxes []*appliancetest.Box) {
 		oak := boxes[0]
@@ -226,7 +239,7 @@ func TestEviction_UnreadNoticeStartsAfterSixtyDays(t *testing.T) {
 	})
 }
 
-// createSharedAlbum makes an album of zoe's, with mia in it.
+// createSharedAlbum creates an album that zoe owns and mia can view.
 func (h evictionEnv) createSharedAlbum(box *appliancetest.Box, title string) {
 	zoe, err := box.Circle().Account("zoe")
 	must(h.T, err)
@@ -239,8 +252,9 @@ func (h evictionEnv) createSharedAlbum(box *appliancetest.Box, title string) {
 	must(h.T, err)
 }
 
-// Two keepers refuse zoe, their notice runs out, and the third house is given up: all are told each time. She begins anew,
-// and when that box comes home, so do her files.
+// TestEviction_LostSpaceReturnsWhenLastHolderRejoins makes two keepers refuse zoe's files until
+// their notice periods end, and then declares the third house lost. The users must be notified at
+// each step. Zoe resets her space, and her old files must return when the third box rejoins.
 func TestEviction_LostSpaceReturnsWhenLastHolderRejoins(t *testing.T) {
 	withEvictionEnv(t, 3, func(t *testing.T, h evictionEnv, boxes []*appliancetest.Box) {
 		oak, mill, hill := boxes[0], boxes[1], boxes[2]
@@ -250,7 +264,7 @@ func TestEviction_LostSpaceReturnsWhenLastHolderRejoins(t *testing.T) {
 		h.setHostedUsers(mill)
 		zoe.getPage("/").mustContain("Backed up in 2 houses.", "only Hill Top keeps it", "The copy at Mill Lane is removed on", "in 30 days")
 		h.WaitUntil("one house is left", time.Minute, func() bool { _, s := h.statusReport(oak); return s.CompleteCopies == 1 && s.LastHouse != "" })
-		time.Sleep(10 * time.Second) // simulated; Mill Lane hears that it is counted no more
+		time.Sleep(10 * time.Second) // simulated; Mill Lane learns that its copy no longer counts
 		zoe.getPage("/").mustContain("All yours is in one house only: Hill Top.")
 
 		hill.Machine.SetUnplugged(true)

@@ -16,7 +16,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// OpenUserSpace is the own space of an account, as this box shows it. Logging in is part of it.
+// OpenUserSpace logs the user in and returns their own space, as seen from this box.
 func (b *Box) OpenUserSpace(ctx context.Context, login string) (*space.FS, error) {
 	_, session, err := b.Accounts().Login(ctx, login, PasswordFor(login))
 	if err != nil {
@@ -25,15 +25,15 @@ func (b *Box) OpenUserSpace(ctx context.Context, login string) (*space.FS, error
 	return b.Space(ctx, session.Account, login)
 }
 
-// TryWrite puts a file into the account's own space.
+// TryWrite writes a file to the user's own space.
 func (b *Box) TryWrite(ctx context.Context, login, path string, body []byte) (space.WriteResult, error) {
 	return b.TryUpload(ctx, login, path, bytes.NewReader(body), int64(len(body)))
 }
 
-// TryUpload puts a file of a size into the account's own space.
+// TryUpload writes a file of the given size from a reader to the user's own space.
 func (b *Box) TryUpload(ctx context.Context, login, path string, body io.Reader, size int64) (a space.WriteResult, err error) {
 	err = b.RunAsRequest(ctx, func(ctx context.Context) error {
-		if reason := b.DegradedReason(); !reason.IsZero() { // its doors say so
+		if reason := b.DegradedReason(); !reason.IsZero() { // the frontends of a degraded box fail in the same way
 			return errors.New(reason.FullText(nil))
 		}
 		fs, err := b.OpenUserSpace(ctx, login)
@@ -46,13 +46,14 @@ func (b *Box) TryUpload(ctx context.Context, login, path string, body io.Reader,
 	return a, err
 }
 
-// contextReader breaks a body off when the context ends, as a connection does.
+// contextReader is a reader that fails once its context is done, as a request body does when the
+// connection closes.
 type contextReader struct {
 	ctx context.Context
 	r   io.Reader
 }
 
-// Read reads on.
+// Read implements io.Reader.
 func (u contextReader) Read(b []byte) (int, error) {
 	if err := u.ctx.Err(); err != nil {
 		return 0, err
@@ -60,7 +61,7 @@ func (u contextReader) Read(b []byte) (int, error) {
 	return u.r.Read(b)
 }
 
-// MustWrite is TryWrite that must work within a minute.
+// MustWrite is like TryWrite, but stops the test unless the write succeeds within a minute.
 func (b *Box) MustWrite(login, path string, body []byte) space.WriteResult {
 	b.env.T.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
@@ -72,7 +73,7 @@ func (b *Box) MustWrite(login, path string, body []byte) space.WriteResult {
 	return a
 }
 
-// TryRead reads a file of the account's own space.
+// TryRead reads a file from the user's own space.
 func (b *Box) TryRead(ctx context.Context, login, path string) (body []byte, err error) {
 	err = b.RunAsRequest(ctx, func(ctx context.Context) error {
 		fs, err := b.OpenUserSpace(ctx, login)
@@ -90,7 +91,8 @@ func (b *Box) TryRead(ctx context.Context, login, path string) (body []byte, err
 	return body, err
 }
 
-// MustHaveFile ends the test unless a file reads as it should, at this box and within a minute.
+// MustHaveFile reads a file on this box once. It stops the test unless the read returns want within
+// a minute.
 func (b *Box) MustHaveFile(login, path string, want []byte) {
 	b.env.T.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
@@ -104,7 +106,8 @@ func (b *Box) MustHaveFile(login, path string, want []byte) {
 	}
 }
 
-// WaitForFile waits until a file reads as it should at this box, and returns how long that took.
+// WaitForFile waits until the file has the content want on this box, and returns how long that
+// took. It stops the test after timeout.
 func (b *Box) WaitForFile(login, path string, want []byte, timeout time.Duration) time.Duration {
 	b.env.T.Helper()
 	return b.env.WaitUntil(b.Name+" shows "+path, timeout, func() bool {
@@ -115,7 +118,7 @@ func (b *Box) WaitForFile(login, path string, want []byte, timeout time.Duration
 	})
 }
 
-// ShardIDs returns the circle shard and the spaces, as this box knows them.
+// ShardIDs returns the sorted IDs of the circle shard and of all spaces that this box knows of.
 func (b *Box) ShardIDs() (list []ident.ShardID) {
 	err := b.Node().ViewCircleState(func(v circlestate.View) error {
 		for shard := range v.Placements() {
@@ -130,7 +133,7 @@ func (b *Box) ShardIDs() (list []ident.ShardID) {
 	return list
 }
 
-// NodeStatus returns what the box knows of itself.
+// NodeStatus returns the status of the box's Raft node.
 func (b *Box) NodeStatus() raftnode.Status {
 	st, err := b.Node().Status(context.Background())
 	if err != nil {
@@ -139,7 +142,7 @@ func (b *Box) NodeStatus() raftnode.Status {
 	return st
 }
 
-// LedShards returns how the shards are that this box leads.
+// LedShards returns the status of the shards that this box leads.
 func (b *Box) LedShards() (list []raftnode.ShardStatus) {
 	for _, sh := range b.NodeStatus().Shards {
 		if sh.IsLeader {
@@ -149,10 +152,12 @@ func (b *Box) LedShards() (list []raftnode.ShardStatus) {
 	return list
 }
 
-// IsFullyReplicated reports whether every shard of the first box's circle has a leader among
-// the running boxes and the wanted number of voters, all of which, and all learners,
-// are up to date and owe nothing, on running boxes only; and whether no box has
-// anything left to send.
+// IsFullyReplicated reports whether the circle of the first running box has finished replicating.
+// That is the case if:
+//
+//   - every shard has a leader among the running boxes, and the given number of voters;
+//   - every voter and learner is on a running box, is up to date, and lacks no chunks; and
+//   - no box has pending writes or a failed replica.
 func (w *Env) IsFullyReplicated(voters int) bool {
 	led, wanted := map[ident.ShardID]bool{}, map[ident.ShardID]bool{}
 	for _, b := range w.runningCircleBoxes() {
@@ -171,7 +176,8 @@ func (w *Env) IsFullyReplicated(voters int) bool {
 	return len(wanted) > 0 && len(led) == len(wanted)
 }
 
-// runningCircleBoxes returns the running boxes that are in a circle with the first of them.
+// runningCircleBoxes returns the running boxes that are in the same circle as the first running box
+// that is in one.
 func (w *Env) runningCircleBoxes() (list []*Box) {
 	var id ident.CircleID
 	for _, b := range w.boxes {
@@ -189,7 +195,8 @@ func (w *Env) runningCircleBoxes() (list []*Box) {
 	return list
 }
 
-// isShardComplete reports whether a leader knows all replicas of its shard to be complete.
+// isShardComplete reports whether the shard has the given number of voters, and its leader knows
+// that all replicas are online and complete.
 func isShardComplete(sh raftnode.ShardStatus, voters int) bool {
 	n := 0
 	for _, m := range sh.Members {
@@ -203,7 +210,7 @@ func isShardComplete(sh raftnode.ShardStatus, voters int) bool {
 	return n == voters
 }
 
-// describeIncompleteShards says what keeps the circle from being complete.
+// describeIncompleteShards describes the shards that keep the circle from being fully replicated.
 func (w *Env) describeIncompleteShards(voters int) string {
 	var out strings.Builder
 	for _, b := range w.runningCircleBoxes() {
@@ -217,7 +224,8 @@ func (w *Env) describeIncompleteShards(voters int) string {
 	return out.String()
 }
 
-// WaitForReplication waits until the circle is Complete, and returns how long that took.
+// WaitForReplication waits until IsFullyReplicated is true, and returns how long that took. It
+// stops the test after timeout.
 func (w *Env) WaitForReplication(voters int, timeout time.Duration) time.Duration {
 	w.T.Helper()
 	start := time.Now()

@@ -12,10 +12,10 @@ import (
 	"redhen/provision/p2p/p2ptest"
 )
 
-// A house burns. Its people, and those who only had an account, log in elsewhere
-// with the password they have, read everything that was kept in two houses, and
-// write. A fresh box of the same keeper takes the place of the burnt one while they
-// do, by the word of two keepers, and in the end every replica is complete again.
+// TestFire_CircleSurvivesAndReplacesLostBox destroys one house. Its users, and users who only have
+// an account, must be able to log in elsewhere with their existing passwords, read everything that
+// was durable in two houses, and write. While they do, two keepers sign the replacement of the lost
+// box by a new box of the same keeper. In the end every replica must be complete again.
 func TestFire_CircleSurvivesAndReplacesLostBox(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		files := map[string][]byte{}
@@ -44,7 +44,7 @@ func TestFire_CircleSurvivesAndReplacesLostBox(t *testing.T) {
 
 		writer := startBackgroundWriter(t, c.mill)
 		dale := c.StartBox("dale", "Dale Farm", c.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
-		dale.Join(c.oak, "carl") // whose house it was
+		dale.Join(c.oak, "carl") // the keeper of the destroyed box
 		for i, keeper := range []string{"ada", "bert"} {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			signaturesNeeded, err := c.mill.Circle().ReplaceBox(ctx, "hill", "dale", keeper, appliancetest.PasswordFor(keeper))

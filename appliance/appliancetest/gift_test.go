@@ -16,7 +16,8 @@ import (
 	"redhen/provision/seed"
 )
 
-// prepareGift is a gift of the box at the house, for gil.
+// prepareGift prepares a gift box for the user gil on the giver's box. If preapproved is true, the
+// gift may join without the giver's approval.
 func prepareGift(t *testing.T, giver *appliancetest.Box, preapproved bool) circle.PreparedGift {
 	t.Helper()
 	p, err := giver.Circle().PrepareGift(circle.GiftOptions{Location: circle.BoxLocation{House: "Gift House", Box: "gift"}, RecipientLogin: "gil", PreApproved: preapproved})
@@ -26,12 +27,13 @@ func prepareGift(t *testing.T, giver *appliancetest.Box, preapproved bool) circl
 	return p
 }
 
-// A gift is plugged in weeks later, behind a router, and joins without anybody's doing
-// but the giver's one tap. Until that it knows nothing of the circle but its name.
+// TestGift_JoinsWhenPluggedIn checks that a gift box that is plugged in behind a router joins the
+// circle with no manual step except the giver's approval. Until that approval, the gift must know
+// nothing about the circle except its name.
 func TestGift_JoinsWhenPluggedIn(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		c.oak.MustWrite("zoe", "/hello.txt", []byte("hello"))
-		p := prepareGift(t, c.mill, false) // the giver sits behind a router, too
+		p := prepareGift(t, c.mill, false) // the giver is behind a router too
 		gift := c.StartBoxFromCard(p.Seed, c.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
 		c.WaitUntil("the gift waits for the giver's yes", 2*time.Minute, func() bool {
 			return gift.Appliance.FirstBoot().State().Stage == firstboot.StageAwaitingApproval
@@ -61,7 +63,8 @@ func TestGift_JoinsWhenPluggedIn(t *testing.T) {
 	})
 }
 
-// acceptGift has gil take the gift, after the power went once more.
+// acceptGift crashes and restarts the gift box, and then makes the user gil accept it as its
+// keeper.
 func acceptGift(t *testing.T, w *appliancetest.Env, gift *appliancetest.Box, p circle.PreparedGift) {
 	t.Helper()
 	gift.Crash()
@@ -93,8 +96,9 @@ func acceptGift(t *testing.T, w *appliancetest.Env, gift *appliancetest.Box, p c
 	}
 }
 
-// A gift that its giver waived asks nobody. The giver has
-// another address, was off for some days, and is found through another house.
+// TestGift_FindsGiverAtNewAddress checks that a preapproved gift joins without asking anyone. The
+// giver's box has changed its address and was switched off for a while, so the gift must find it
+// through another house.
 func TestGift_FindsGiverAtNewAddress(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		p := prepareGift(t, c.mill, true)
@@ -119,7 +123,8 @@ func TestGift_FindsGiverAtNewAddress(t *testing.T) {
 	})
 }
 
-// A member who has an account, with or without a box, may be the one who gets it.
+// TestGift_AcceptedByExistingUser checks that the recipient of a gift may already have an account
+// in the circle, with or without a box.
 func TestGift_AcceptedByExistingUser(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		gift := c.StartBoxFromCard(prepareGift(t, c.oak, true).Seed, c.Net.AddMachine())
@@ -140,7 +145,8 @@ func TestGift_AcceptedByExistingUser(t *testing.T) {
 	})
 }
 
-// Names that the circle has are refused when the gift is made, not when it arrives.
+// TestGift_RejectsDuplicateOrInvalidNames checks that a name that is invalid or already used in the
+// circle is rejected when the gift is prepared, and not only when it is plugged in.
 func TestGift_RejectsDuplicateOrInvalidNames(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		for _, g := range []circle.GiftOptions{
@@ -161,8 +167,9 @@ func TestGift_RejectsDuplicateOrInvalidNames(t *testing.T) {
 	})
 }
 
-// A card that names a circle and a password begins it; a later one resets the password,
-// which all boxes tell.
+// TestCard_CreatesCircleAndResetsPassword checks that an SD card with a circle name and a password
+// creates that circle. A reset file that is later put on the card must reset the password, and the
+// other boxes must show that in the event log.
 func TestCard_CreatesCircleAndResetsPassword(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := appliancetest.New(t, appliancetest.Config{})
@@ -193,7 +200,7 @@ func TestCard_CreatesCircleAndResetsPassword(t *testing.T) {
 	})
 }
 
-// recentEventsText are the lines of the diary at a box.
+// recentEventsText returns the recent entries of the event log on box b, one per line.
 func recentEventsText(t *testing.T, b *appliancetest.Box) (all string) {
 	t.Helper()
 	for _, l := range b.RecentEvents() {

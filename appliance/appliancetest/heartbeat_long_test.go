@@ -12,7 +12,8 @@ import (
 	"redhen/provision/ident"
 )
 
-// Rule: a line that loses one packet of a hundred causes no election, neither where people write nor where all sleeps.
+// TestHeartbeat_PacketLossCausesNoElection checks that 1% packet loss causes no election, either in
+// a shard that is being written to or in an idle one.
 func TestHeartbeat_PacketLossCausesNoElection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newHighLatencyCircle(t, 0.01)
@@ -24,7 +25,7 @@ func TestHeartbeat_PacketLossCausesNoElection(t *testing.T) {
 			}
 			return terms
 		}
-		for i := range 4 { // leadership follows the writer
+		for i := range 4 { // lets leadership move to the writer first
 			oak.MustWrite("ada", fmt.Sprint("first ", i), []byte("hen"))
 		}
 		time.Sleep(5 * time.Second)

@@ -13,7 +13,8 @@ import (
 	"redhen/provision/p2p/p2ptest"
 )
 
-// newHighLatencyCircle returns three at a round trip of 100 ms, with everything everywhere.
+// newHighLatencyCircle returns a fully replicated circle of three houses, with a round-trip time of
+// 100 ms and the given rate of packet loss.
 func newHighLatencyCircle(t *testing.T, loss float64) *appliancetest.Env {
 	w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 50 * time.Millisecond, LossRate: loss}})
 	oak := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
@@ -24,8 +25,9 @@ func newHighLatencyCircle(t *testing.T, loss float64) *appliancetest.Env {
 	return w
 }
 
-// Rule: a box with nothing to do sends a friend at most 150 bytes a second, headers included. That is enough
-// to go on within seconds when a house falls silent.
+// TestHeartbeat_LowIdleTrafficAndFastFailover checks that an idle box sends each peer at most 150
+// bytes per second, including headers. That traffic must be enough for the circle to continue
+// within seconds when a house goes offline.
 func TestHeartbeat_LowIdleTrafficAndFastFailover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newHighLatencyCircle(t, 0)
@@ -39,7 +41,7 @@ func TestHeartbeat_LowIdleTrafficAndFastFailover(t *testing.T) {
 			}
 			return bytes
 		}
-		const seconds = 310 // all that recurs is among them
+		const seconds = 310 // long enough to include all periodic traffic
 		before := sent()
 		time.Sleep(seconds * time.Second)
 		for direction, bytes := range sent() {

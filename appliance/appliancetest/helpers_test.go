@@ -17,6 +17,8 @@ func must(t testing.TB, err error) {
 	}
 }
 
+// reportedFaults returns the faults in the status report of box b. If the box is in degraded mode,
+// it returns the reason as the only fault.
 func reportedFaults(t *testing.T, b *appliancetest.Box) []status.Fault {
 	if reason := b.DegradedReason(); !reason.IsZero() {
 		return []status.Fault{{Code: status.FaultCode(reason.Code)}}
@@ -28,6 +30,8 @@ func reportedFaults(t *testing.T, b *appliancetest.Box) []status.Fault {
 	return r.Faults
 }
 
+// haveSameStates reports whether boxes a and b have the same applied index and state hash for every
+// shard.
 func haveSameStates(a, b *appliancetest.Box) bool {
 	for _, shard := range a.ShardIDs() {
 		i, x, err := a.Node().StateHash(shard)

@@ -21,11 +21,12 @@ import (
 
 func robinBasicAuth() string { return basicAuth("robin", appliancetest.PasswordFor("robin")) }
 
-// fetchDataFingerprint asks as a desktop client does after its restart: without cookies.
+// fetchDataFingerprint requests the data fingerprint without cookies, as a desktop client does
+// after a restart.
 func fetchDataFingerprint(t *testing.T, b *appliancetest.Box) string {
 	t.Helper()
 	var got appliancetest.Response
-	for range 30 { // a client that gets 503 changes nothing, and comes again
+	for range 30 { // on a 503, a client changes nothing and retries
 		if got = b.NewBrowser().Do("PROPFIND", "/remote.php/dav/files/robin/", strings.NewReader(fingerprintPropfind), "Depth", "0", "Authorization", robinBasicAuth()); got.Status != http.StatusServiceUnavailable {
 			break
 		}
@@ -152,7 +153,7 @@ func TestPurge_LeavesNoTraceWithinADay(t *testing.T) {
 			synctest.Wait()
 			for _, b := range boxes {
 				must(t, filepath.WalkDir(b.StateDir, func(path string, e fs.DirEntry, err error) error {
-					if content, _ := os.ReadFile(path); bytes.Contains(content, []byte(secret)) { // folders have none
+					if content, _ := os.ReadFile(path); bytes.Contains(content, []byte(secret)) { // reading a directory yields no content
 						files = append(files, path)
 					}
 					return err
@@ -170,7 +171,7 @@ func TestPurge_LeavesNoTraceWithinADay(t *testing.T) {
 		if len(filesWithSecret()) == 0 {
 			t.Fatal("the search finds nothing to begin with")
 		}
-		time.Sleep(70 * time.Minute) // the first round; the next ones follow every eight hours
+		time.Sleep(70 * time.Minute) // until the first purge; later ones run every eight hours
 		if files := filesWithSecret(); len(files) > 0 {
 			t.Errorf("the file can be read in %q", files)
 		}

@@ -17,8 +17,9 @@ import (
 	"redhen/appliance/health/status"
 )
 
-// A box is off while its keeper signs a split elsewhere, so it only hears of the split afterwards.
-// It follows into the new circle all the same, also across a crash.
+// TestSplit_BoxThatMissedItFollows covers a box that is off while its keeper signs a circle split
+// on another box, so that it learns of the split only afterwards. The box must still move to the
+// new circle, even if it crashes on the way.
 func TestSplit_BoxThatMissedItFollows(t *testing.T) {
 	withWebCircle(t, []string{"anna", "bela", "cleo", "dora"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		mill, oak := boxes[0], boxes[1]
@@ -63,8 +64,9 @@ func TestRetire_ResumesAfterACrash(t *testing.T) {
 	})
 }
 
-// The box that hands a circle over burns before the other circle has the records. The others open
-// their records again by themselves, and say why.
+// TestMerge_IsCanceledWhenApplicantIsDestroyed destroys the applicant's box before the other circle
+// has received the merge bundle. The remaining boxes must automatically accept changes to their
+// circle state again, and show the reason.
 func TestMerge_IsCanceledWhenApplicantIsDestroyed(t *testing.T) {
 	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
 		oak := startBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine())
@@ -89,7 +91,8 @@ func TestMerge_IsCanceledWhenApplicantIsDestroyed(t *testing.T) {
 	})
 }
 
-// Two keepers confirm in the same instant, at their own boxes.
+// TestPetition_SimultaneousSignaturesCount checks that both signatures count when two keepers sign
+// at the same moment on their own boxes.
 func TestPetition_SimultaneousSignaturesCount(t *testing.T) {
 	type signer func(ctx context.Context, box *appliancetest.Box) error
 	for name, sign := range map[string]signer{
@@ -110,7 +113,7 @@ func TestPetition_SimultaneousSignaturesCount(t *testing.T) {
 			withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 				var wg sync.WaitGroup
 				for _, box := range []*appliancetest.Box{c.oak, c.mill} {
-					time.Sleep(2 * time.Millisecond) // so that the two bodies differ in their time
+					time.Sleep(2 * time.Millisecond) // gives the two petitions different timestamps
 					wg.Go(func() {
 						if err := sign(t.Context(), box); err != nil {
 							t.Errorf("at %s: %v", box.Name, err)

@@ -24,24 +24,25 @@ import (
 	"redhen/provision/wire"
 )
 
-// joinRefusalEnv is a circle, another circle, and a box that is in none.
+// joinRefusalEnv has two boxes in separate circles, oak and fox, and one box that is in no circle,
+// pond.
 type joinRefusalEnv struct {
 	*appliancetest.Env
 	oak, fox, pond *appliancetest.Box
 }
 
-// joinRefusalCase is one way of asking that must be refused.
+// joinRefusalCase is one attempt to join a circle that must be refused.
 type joinRefusalCase struct {
 	name             string
-	joiner           func(s joinRefusalEnv) *appliancetest.Box // who asks; nil = pond
+	joiner           func(s joinRefusalEnv) *appliancetest.Box // the box that asks to join; nil means pond
 	editLocation     func(*circle.BoxLocation)
-	login            string                        // of the keeper; "" = pia
-	password         string                        // the password; "" = that of the keeper
-	makeTicket       func(s joinRefusalEnv) string // the ticket
+	login            string // the keeper's login; "" means pia
+	password         string // "" means the keeper's correct password
+	makeTicket       func(s joinRefusalEnv) string
 	afterStart       func(t *testing.T, s joinRefusalEnv, a *appliancetest.JoinAttempt)
-	wantCode         string   // of circle.Explain
-	refusedByInviter bool     // it is the inviter who refuses
-	allowedChanges   []string // what may have changed at the inviter, the beginnings of names
+	wantCode         string   // the code that [circle.Explain] must return
+	refusedByInviter bool     // false if the joining box itself refuses
+	allowedChanges   []string // name prefixes of the files that may change on the inviter
 }
 
 func joinRefusalCases() []joinRefusalCase {
@@ -89,7 +90,7 @@ func revokedTicket(s joinRefusalEnv) string {
 	return text
 }
 
-// usedTicket has another box come first.
+// usedTicket returns a ticket with which another box has already joined.
 func usedTicket(s joinRefusalEnv) string {
 	text := s.oak.CreateTicket()
 	first := s.StartBox("first", "First House", s.Net.AddMachine())
@@ -102,11 +103,12 @@ func usedTicket(s joinRefusalEnv) string {
 		s.T.Fatal(err)
 	}
 	s.WaitForReplication(2, 2*time.Minute)
-	time.Sleep(3 * time.Minute) // links have settled, and the new copies are noted
+	time.Sleep(3 * time.Minute) // lets connections settle and the new replicas be recorded
 	return text
 }
 
-// formerCircleTicket has the inviter's box begin another circle with the old key and tickets.
+// formerCircleTicket returns a ticket for a circle that the inviter is no longer in. The inviter
+// creates another circle, but keeps its key and its tickets.
 func formerCircleTicket(s joinRefusalEnv) string {
 	text := s.oak.CreateTicket()
 	s.oak.Stop()
@@ -126,7 +128,8 @@ func formerCircleTicket(s joinRefusalEnv) string {
 	return text
 }
 
-// forgedTicket is a secret of another circle that is said to be of this one.
+// forgedTicket returns a ticket that names oak as the inviter but contains a secret from another
+// circle.
 func forgedTicket(s joinRefusalEnv) string {
 	theirs, ours := mustParseTicket(s, s.fox.CreateTicket()), mustParseTicket(s, s.oak.CreateTicket())
 	forged, err := ticket.New(ours.Inviter, theirs.Secret, ours.Addrs, nil)
@@ -151,7 +154,8 @@ func revokePendingTicket(t *testing.T, s joinRefusalEnv, a *appliancetest.JoinAt
 	}
 }
 
-// lockedOutTicket has a thief, who saw the ticket's name but not its secret, try it five times.
+// lockedOutTicket returns a ticket that was invalidated by five wrong proofs from a peer that knows
+// the ticket's ID but not its secret.
 func lockedOutTicket(s joinRefusalEnv) string {
 	text := s.oak.CreateTicket()
 	t := mustParseTicket(s, text)
@@ -173,7 +177,8 @@ func lockedOutTicket(s joinRefusalEnv) string {
 	return text
 }
 
-// sendWrongProof goes through the protocol with a proof that is no better than a guess.
+// sendWrongProof runs the pairing protocol with a wrong proof and checks that the inviter refuses
+// it.
 func sendWrongProof(t testing.TB, s p2p.Stream, id string) {
 	defer s.Reset()
 	type hello struct {
@@ -204,8 +209,9 @@ func newRandomKey(t testing.TB) ident.Key {
 	return k
 }
 
-// Whatever is wrong with an invite: a sentence for the person, one line in the log
-// of either box, and neither box has changed.
+// TestJoin_RefusalsAreExplainedAndChangeNothing checks every way in which a request to join can be
+// refused. The user must get a full sentence as explanation, each box that is involved must log one
+// line, and the state of both boxes must stay the same.
 func TestJoin_RefusalsAreExplainedAndChangeNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}})
@@ -213,17 +219,18 @@ func TestJoin_RefusalsAreExplainedAndChangeNothing(t *testing.T) {
 		s.oak.CreateCircle("Henhouse", "ada")
 		s.fox.CreateCircle("Foxes", "fritz")
 		s.pond = w.StartBox("pond", "Pond Side", w.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
-		time.Sleep(2 * time.Minute) // the founders have noted their first copies
+		time.Sleep(2 * time.Minute) // lets the founders record their first replicas
 		for _, c := range joinRefusalCases() {
 			for _, problem := range runJoinRefusalCase(t, s, c) {
 				t.Errorf("%s: %s", c.name, problem)
 			}
 		}
-		s.pond.Join(s.oak, "pia") // refusals are no obstacle to doing it right
+		s.pond.Join(s.oak, "pia") // earlier refusals must not block a valid join
 	})
 }
 
-// runJoinRefusalCase has somebody try, and lists what is not as it should be.
+// runJoinRefusalCase makes one attempt to join and returns a description of everything that was not
+// as expected.
 func runJoinRefusalCase(t *testing.T, s joinRefusalEnv, c joinRefusalCase) (problems []string) {
 	joiningBox := s.pond
 	if c.joiner != nil {
@@ -234,7 +241,7 @@ func runJoinRefusalCase(t *testing.T, s joinRefusalEnv, c joinRefusalCase) (prob
 	if c.editLocation != nil {
 		c.editLocation(&place)
 	}
-	time.Sleep(10 * time.Second) // what was under way is on disk
+	time.Sleep(10 * time.Second) // lets pending writes reach the disk
 	joinerBefore, oakBefore := joiningBox.TakeSnapshot(), s.oak.TakeSnapshot()
 	joinerLog, oakLog := joiningBox.Log.LinesFromNow(), s.oak.Log.LinesFromNow()
 

@@ -14,9 +14,10 @@ import (
 	"redhen/provision/ident"
 )
 
-// The inviter's box goes off in the moment in which the circle lets the joiner in:
-// neither has heard that it did. The joiner, who goes on asking, is welcomed as soon
-// as the inviter's box is back, with the ticket it has and without another yes.
+// TestJoin_SurvivesInviterCrashDuringAdmission crashes the inviter's box just as the circle commits
+// the admission of a new box, so that neither box learns the result. The joining box keeps
+// retrying. It must be accepted as soon as the inviter is back, with its original ticket and
+// without a second approval.
 func TestJoin_SurvivesInviterCrashDuringAdmission(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		joiner := c.StartBox("late", "Late House", c.Net.AddMachine())
@@ -27,10 +28,10 @@ func TestJoin_SurvivesInviterCrashDuringAdmission(t *testing.T) {
 		approveCtx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		go func() { approved <- inviter.Approve(approveCtx, id) }()
-		time.Sleep(30 * time.Millisecond) // it is on its way to the leader
+		time.Sleep(30 * time.Millisecond) // the admission is on its way to the leader
 		c.mill.Crash()
-		<-approved                   // whatever it says: nobody hears it
-		time.Sleep(15 * time.Minute) // the ticket is too old by then
+		<-approved                   // the result is irrelevant, because no user sees it
+		time.Sleep(15 * time.Minute) // long enough for the ticket to expire
 		if r := c.oak.Circle().Roster(); !r.IsActive(id) {
 			t.Fatal("the circle did not let it in: this test has lost its point")
 		}
@@ -48,9 +49,9 @@ func TestJoin_SurvivesInviterCrashDuringAdmission(t *testing.T) {
 	})
 }
 
-// Zoe, who has an account and no box, brings one to a house that has a box already:
-// under her account, by its password. The circle has a box more and no house more,
-// and no space counts the two as two houses.
+// TestJoin_SecondBoxInSameHouse lets zoe, who has an account but no box, add a box to a house that
+// already has one, using her existing account and password. The circle must gain a box but no
+// house, and no space may count the two boxes as two houses.
 func TestJoin_SecondBoxInSameHouse(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		c.oak.MustWrite("zoe", "/before.txt", []byte("before"))

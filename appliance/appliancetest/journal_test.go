@@ -19,7 +19,9 @@ import (
 	"redhen/provision/statedir"
 )
 
-// Rule: a box without its journals loses nothing; where all copies have lost the last write, it is named.
+// TestJournal_AcknowledgedWriteIsKeptOrReported checks that a box that loses its journal directory
+// loses no write. If the last write is corrupt in all copies of the journal, the box must name the
+// file to its owner.
 func TestJournal_AcknowledgedWriteIsKeptOrReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := appliancetest.New(t, appliancetest.Config{})
@@ -68,7 +70,7 @@ func TestJournal_AcknowledgedWriteIsKeptOrReported(t *testing.T) {
 				t.Errorf("to the owner (%v): %s", isOwner, message)
 			}
 		}
-		oak.Stop() // before any diary could be written
+		oak.Stop() // before the event log could be written
 		oak.Start()
 		mill.Start()
 		w.WaitUntil("the owner is told", 2*time.Minute, func() bool { return strings.Contains(eventLogFor(t, mill, "ada"), "last.txt") })

@@ -6,13 +6,13 @@ import (
 	"sync"
 )
 
-// LogBuffer is what a box has logged, line by line.
+// LogBuffer collects the log lines of a box in memory. It is safe for concurrent use.
 type LogBuffer struct {
 	mu    sync.Mutex
 	lines []string
 }
 
-// Write takes one line.
+// Write implements io.Writer. Each call appends one line.
 func (l *LogBuffer) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -20,10 +20,11 @@ func (l *LogBuffer) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// Lines returns the lines that contain all of the parts.
+// Lines returns the lines that contain all the given substrings.
 func (l *LogBuffer) Lines(substrings ...string) []string { return l.matchingLines(0, substrings) }
 
-// LinesFromNow returns what gives the lines that are logged from now on, as Lines does.
+// LinesFromNow returns a function that works like Lines, but searches only the lines logged after
+// the call of LinesFromNow.
 func (l *LogBuffer) LinesFromNow() func(substrings ...string) []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -46,13 +47,13 @@ func (l *LogBuffer) matchingLines(firstLine int, substrings []string) (found []s
 	return found
 }
 
-// tail returns the last n lines.
+// tail returns the last n lines, joined by newlines.
 func (l *LogBuffer) tail(n int) string {
 	lines := l.Lines()
 	return strings.Join(lines[max(0, len(lines)-n):], "\n")
 }
 
-// idleListener is a door at which nobody knocks: a listener that only ends.
+// idleListener is a listener that never receives a connection.
 type idleListener struct {
 	done      chan struct{}
 	closeOnce func()
@@ -66,17 +67,17 @@ func newIdleListener() *idleListener {
 	return s
 }
 
-// Accept waits for Close.
+// Accept blocks until Close is called, and then returns net.ErrClosed.
 func (s *idleListener) Accept() (net.Conn, error) {
 	<-s.done
 	return nil, net.ErrClosed
 }
 
-// Close ends Accept.
+// Close unblocks Accept.
 func (s *idleListener) Close() error {
 	s.closeOnce()
 	return nil
 }
 
-// Addr is nowhere.
+// Addr returns a placeholder address.
 func (s *idleListener) Addr() net.Addr { return &net.UnixAddr{Name: "nowhere", Net: "unix"} }

@@ -15,7 +15,9 @@ import (
 	"redhen/provision/statedir"
 )
 
-// checkRecoveryFromLostFiles has a box start without some files while its line is down. It says so, and is whole again with the line.
+// checkRecoveryFromLostFiles deletes the named files from the state directory of box b and starts
+// the box without a network connection. The box must report that it has lost its circle state, and
+// must recover completely once it is reconnected.
 func checkRecoveryFromLostFiles(w *appliancetest.Env, b *appliancetest.Box, names ...string) {
 	t, path, body := w.T, "/"+time.Now().Format("150405"), randomBytes(byte(len(names)), 100<<10)
 	b.MustWrite(b.KeeperLogin, path, body)
@@ -30,11 +32,11 @@ func checkRecoveryFromLostFiles(w *appliancetest.Env, b *appliancetest.Box, name
 	logged := b.Log.LinesFromNow()
 	b.Start()
 	b.Machine.SetUnplugged(true)
-	time.Sleep(10 * time.Second) // simulated
+	time.Sleep(10 * time.Second) // simulated time
 	if a := b.BoxInfo(); a.DegradedReason.Code != degraded.CodeNoCircleState || a.ClaimCode != "" || a.ID != id {
 		t.Errorf("without %q: %+v", names, a)
 	}
-	offlinePeers := w.Boxes()[2:] // one friend is enough to let people in
+	offlinePeers := w.Boxes()[2:] // one online peer is enough for users to log in again
 	for _, o := range offlinePeers {
 		o.Machine.SetUnplugged(true)
 	}
@@ -58,6 +60,8 @@ func TestRecovery_OneOfThreeBoxesLosesAllStates(t *testing.T) {
 	})
 }
 
+// withFounderAndNewBox runs fn in simulated time with two boxes. The box oak has created a circle,
+// and mill has not joined it yet.
 func withFounderAndNewBox(t *testing.T, fn func(w *appliancetest.Env, oak, mill *appliancetest.Box)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}})
@@ -76,8 +80,9 @@ func TestRecovery_OneOfTwoBoxesLosesAllStates(t *testing.T) {
 	})
 }
 
-// Rule: a box that was let in, and went off before the records came, is not damaged. Its invite
-// may be all that tells it where the others are.
+// TestJoin_ResumesAfterCrashBeforeCircleState checks that a box that was admitted, but crashed
+// before it received the circle state, does not consider itself damaged. Its ticket may be its only
+// record of where the other boxes are.
 func TestJoin_ResumesAfterCrashBeforeCircleState(t *testing.T) {
 	withFounderAndNewBox(t, func(w *appliancetest.Env, oak, mill *appliancetest.Box) {
 		ticket := oak.CreateTicket()
@@ -87,7 +92,7 @@ func TestJoin_ResumesAfterCrashBeforeCircleState(t *testing.T) {
 			w.T.Fatal(err)
 		}
 		for len(mill.Log.Lines("replica begins")) == 0 {
-			time.Sleep(time.Millisecond) // simulated
+			time.Sleep(time.Millisecond) // simulated time
 		}
 		attempt.Cancel()
 		for range 2 {

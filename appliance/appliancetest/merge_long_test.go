@@ -11,8 +11,9 @@ import (
 	"redhen/appliance/circle/circlemerge"
 )
 
-// A circle of three houses comes. Each keeper rules their own box; one box is switched off through all of it, and is
-// given up before it is back, with a file that it alone has.
+// TestMerge_CircleOfThreeHouses merges a circle of three houses into another circle. Each keeper
+// must agree for their own box. One box is off during the whole merge, has the only copy of a file,
+// and is declared lost before it returns. The file must survive.
 func TestMerge_CircleOfThreeHouses(t *testing.T) {
 	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
 		oak := startBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine())
@@ -40,7 +41,7 @@ func TestMerge_CircleOfThreeHouses(t *testing.T) {
 		newMergeSession(w, hill, "carl").PostForm("/circle/joining/no").MustContain("The person carl has called it off")
 		requestMerge(w, mill, oak, oak.CreateTicket(), "yes")
 		agree(hill, "carl")
-		oak.Crash() // the yes outlasts that, and the ten minutes of an invite
+		oak.Crash() // the approval outlasts a crash and the ticket's ten minutes
 		oak.Start()
 		time.Sleep(70 * time.Second)
 		newMergeSession(w, mill, "bert").GetPage("/circle/joining").MustContain("Who still has to agree, for their own box: The person dora")
@@ -67,7 +68,8 @@ func TestMerge_CircleOfThreeHouses(t *testing.T) {
 	})
 }
 
-// After ten minutes without a word from the other circle, a keeper may have this one go on as it was.
+// TestMerge_KeeperCancelsAfterTimeout checks that a keeper can cancel a merge, and continue with
+// the circle as it was, after ten minutes without an answer from the other circle.
 func TestMerge_KeeperCancelsAfterTimeout(t *testing.T) {
 	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
 		oak := startBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine())
@@ -85,7 +87,8 @@ func TestMerge_KeeperCancelsAfterTimeout(t *testing.T) {
 	})
 }
 
-// Two houses have parted, and Zoe wrote on both sides. They become one again, and she has all of it.
+// TestMerge_ReunitesSplitCircle splits a circle of two houses, and zoe writes files on both sides.
+// After the two sides merge again, she must have all the files.
 func TestMerge_ReunitesSplitCircle(t *testing.T) {
 	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
 		oak, mill := startBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine()), w.StartBox("mill", "Mill Lane", w.Net.AddMachine())

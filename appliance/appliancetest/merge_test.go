@@ -24,13 +24,15 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
+// withWebEnv runs a scenario in simulated time, in an environment that has the web UI enabled and
+// no boxes yet.
 func withWebEnv(t *testing.T, scenario func(t *testing.T, w *appliancetest.Env)) {
 	synctest.Test(t, func(t *testing.T) {
 		scenario(t, appliancetest.New(t, appliancetest.Config{EnableWebUI: true, Net: p2ptest.Config{Latency: 20 * time.Millisecond}}))
 	})
 }
 
-// mergeSession is somebody who is logged in at a box of either circle.
+// mergeSession is the browser of a user who is logged in on a box of either circle.
 type mergeSession struct {
 	env     *appliancetest.Env
 	browser *appliancetest.Browser
@@ -67,6 +69,8 @@ func (p responsePage) MustContain(texts ...string) responsePage {
 	return p
 }
 
+// sendClientRequest sends a request without cookies and with the given Authorization header, as a
+// sync client does.
 func sendClientRequest(w *appliancetest.Env, box *appliancetest.Box, method, path, body, authorization string) responsePage {
 	return responsePage{w, box.NewBrowser().Do(method, path, strings.NewReader(body), "Authorization", authorization)}
 }
@@ -77,7 +81,8 @@ func basicAuth(login, password string) string {
 	return r.Header.Get("Authorization")
 }
 
-// digestAuth answers the challenge of a page for a GET, as Windows does.
+// digestAuth returns the Authorization header that answers the Digest challenge in a response, for
+// a GET request, as Windows does.
 func digestAuth(challenge responsePage, login, password, path string) string {
 	sum := func(parts ...string) string { return fmt.Sprintf("%x", md5.Sum([]byte(strings.Join(parts, ":")))) }
 	_, nonce, _ := strings.Cut(strings.Join(challenge.Header.Values("WWW-Authenticate"), " "), `nonce="`)
@@ -86,7 +91,8 @@ func digestAuth(challenge responsePage, login, password, path string) string {
 		login, account.DigestRealm, nonce, path, sum(sum(login, account.DigestRealm, password), nonce, "00000001", "c", "auth", sum("GET", path)))
 }
 
-// startBoxWithCircle is a box that has begun one, at level 2.
+// startBoxWithCircle starts a box, creates a circle on it, and waits until the circle reaches
+// format level 2.
 func startBoxWithCircle(w *appliancetest.Env, name, house, circle, keeper string, machine *p2ptest.Machine) *appliancetest.Box {
 	b := w.StartBox(name, house, machine)
 	b.CreateCircle(circle, keeper)
@@ -94,7 +100,8 @@ func startBoxWithCircle(w *appliancetest.Env, name, house, circle, keeper string
 	return b
 }
 
-// waitForMergePageText waits until a page has a text.
+// waitForMergePageText reloads a page until it contains the text, and stops the test after 90
+// attempts.
 func waitForMergePageText(w *appliancetest.Env, v mergeSession, path, text string) (page responsePage) {
 	w.T.Helper()
 	for range 90 {
@@ -106,7 +113,9 @@ func waitForMergePageText(w *appliancetest.Env, v mergeSession, path, text strin
 	return page.MustContain(text)
 }
 
-// requestMerge has a keeper ask to join, and a keeper there answer when both see the same pictures.
+// requestMerge makes the keeper of the applicant box request a circle merge with the target box. It
+// checks that both boxes show the same verification pictures, and then submits the answer of the
+// target's keeper.
 func requestMerge(w *appliancetest.Env, applicant, target *appliancetest.Box, invite, answer string) {
 	w.T.Helper()
 	applicantKeeper, targetKeeper := newMergeSession(w, applicant, applicant.KeeperLogin), newMergeSession(w, target, target.KeeperLogin)
@@ -124,7 +133,8 @@ func requestMerge(w *appliancetest.Env, applicant, target *appliancetest.Box, in
 	targetKeeper.PostForm("/invite/circle/answer", "which", string(applicant.ID()), "say", answer)
 }
 
-// restartIntoMergedCircle waits until a box has ended to change its circle, and starts it again after a power cut.
+// restartIntoMergedCircle waits until box b logs that it is moving to the merged circle, and then
+// crashes and restarts it. It checks that b is then in the same circle as the box into.
 func restartIntoMergedCircle(w *appliancetest.Env, b, into *appliancetest.Box) {
 	w.T.Helper()
 	w.WaitUntil(b.Name+" follows", 2*time.Minute, func() bool { return len(b.Log.Lines("box follows its circle")) > 0 })
@@ -143,15 +153,17 @@ func mustAccountID(t *testing.T, b *appliancetest.Box, login string) ident.Accou
 	return a.ID
 }
 
-// Two friends have each begun a circle with one box. Both call their house Home, and each has a Robin. They become
-// one circle by the pages, the house of the one who came burns, and nothing is lost.
+// TestMerge_ResolvesNameConflictsAndKeepsData covers two friends who have each created a circle
+// with one box. Both houses are named Home, and both circles have a user named robin. The friends
+// merge the circles through the web UI. The applicant's house is then destroyed, and no data may be
+// lost.
 func TestMerge_ResolvesNameConflictsAndKeepsData(t *testing.T) {
 	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
 		oak := startBoxWithCircle(w, "oak", "Home", "Hens", "ada", w.Net.AddMachine())
 		mill := startBoxWithCircle(w, "mill", "Home", "Ducks", "bert", w.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
 		oak.AddAccount("robin")
 		oak.AddAccount("dora")
-		mill.AddAccount("dora") // with the same password
+		mill.AddAccount("dora") // with the same password in both circles
 		theirRobin := circle.UserDetails{Login: "robin", FullName: "Robin Duck", Password: "a pond in the rain"}
 		robin, err := mill.Circle().AddAccount(t.Context(), mustAccountID(t, mill, "bert"), theirRobin)
 		if err != nil {
@@ -214,7 +226,9 @@ func TestMerge_ResolvesNameConflictsAndKeepsData(t *testing.T) {
 	})
 }
 
-// The inviter goes dark while the records are closed. Files go on, people are told, and all goes on when it is back.
+// TestMerge_SurvivesPowerCuts crashes both boxes while the applicant's circle state is frozen for
+// the merge. While the inviter is offline, file writes must keep working and users must see why
+// other changes are refused. The merge must complete when the inviter returns.
 func TestMerge_SurvivesPowerCuts(t *testing.T) {
 	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
 		oak := startBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine())
@@ -240,7 +254,8 @@ func TestMerge_SurvivesPowerCuts(t *testing.T) {
 	})
 }
 
-// What stands in the way is said before anybody is asked.
+// TestMerge_ExplainsObstaclesInPreview checks that the web UI explains what prevents a merge before
+// anyone is asked to approve it.
 func TestMerge_ExplainsObstaclesInPreview(t *testing.T) {
 	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
 		oak := startBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine())

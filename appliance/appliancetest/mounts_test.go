@@ -23,7 +23,8 @@ import (
 
 const zoeFilesRoot = "/remote.php/dav/files/zoe"
 
-// desktopClient is a desktop app that stays open.
+// desktopClient is a Nextcloud desktop client of the user zoe. It stays running, so it keeps its
+// cookies.
 type desktopClient struct {
 	t   *testing.T
 	jar *cookiejar.Jar
@@ -31,7 +32,8 @@ type desktopClient struct {
 
 func zoeFileHref(p string) string { return (&url.URL{Path: zoeFilesRoot + p}).EscapedPath() }
 
-// mustRequest sends a request that must get a status; a path that does not begin with /remote or /index is one of her files.
+// mustRequest sends a request, stops the test unless the response has the given status, and returns
+// the body. A path that does not start with /remote or /index is relative to zoe's files.
 func (a desktopClient) mustRequest(status int, box *appliancetest.Box, method, p, body string, header ...string) string {
 	a.t.Helper()
 	if !strings.HasPrefix(p, "/remote") && !strings.HasPrefix(p, "/index") {
@@ -60,7 +62,8 @@ func wrapInXMLElement(element, content string) string {
 	return "<" + element + ` xmlns:d="DAV:" xmlns:oc="http://owncloud.org/ns">` + content + "</" + element + ">"
 }
 
-// parseMultistatus returns the properties in an answer by path and name.
+// parseMultistatus returns the properties in a WebDAV multistatus response, by path and property
+// name.
 func parseMultistatus(body string) map[string]map[string]string {
 	rows := map[string]map[string]string{}
 	for _, response := range strings.Split(body, "<d:response>")[1:] {
@@ -68,7 +71,7 @@ func parseMultistatus(body string) map[string]map[string]string {
 		for _, m := range regexp.MustCompile(`<\w+:([\w-]+)>([^<]+)<`).FindAllStringSubmatch(response, -1) {
 			row[m[1]] = m[2]
 		}
-		p, _ := url.PathUnescape(strings.TrimPrefix(row["href"], zoeFilesRoot)) // a wrong one is found wrong
+		p, _ := url.PathUnescape(strings.TrimPrefix(row["href"], zoeFilesRoot)) // an invalid path fails the later checks
 		rows[p] = row
 	}
 	return rows
@@ -134,7 +137,9 @@ func (a desktopClient) exerciseAlbum(c threeHouseEnv) {
 	a.mustRequest(403, c.mill, "MOVE", "/Wedding (ada)", "", "Destination", zoeFileHref("/Other"))
 }
 
-// checkListingsOmitNoAlbum has an album at one house alone, which goes away, and comes back without having heard of a third one.
+// checkListingsOmitNoAlbum checks that the client never gets a listing in which an album is
+// missing. One album is stored in a single house, which goes offline. That house later returns
+// without knowing of a third album.
 func (a desktopClient) checkListingsOmitNoAlbum(c threeHouseEnv, ada, zoe ident.AccountID) {
 	t, members := a.t, []circlestate.Member{{Account: zoe, Permission: circlestate.PermissionView}}
 	const id = ident.ShardID(0x7777)
@@ -159,7 +164,7 @@ func (a desktopClient) checkListingsOmitNoAlbum(c threeHouseEnv, ada, zoe ident.
 
 	c.mill.Stop()
 	time.Sleep(20 * time.Second)
-	a.listFolder(c.oak, "/") // alone, and it knows all that the app does
+	a.listFolder(c.oak, "/") // oak is alone, but knows all that the client has seen
 	c.oak.Stop()
 	c.hill.Start()
 	time.Sleep(20 * time.Second)

@@ -11,11 +11,11 @@ import (
 	"redhen/provision/p2p"
 )
 
-// outage is something that happens to a circle every few weeks.
+// outage is a disruption that happens to a circle every few weeks.
 type outage struct {
 	name            string
 	simulate        func(c threeHouseEnv)
-	recoveryTimeout time.Duration // all houses reach each other after it is over
+	recoveryTimeout time.Duration // after the outage, all houses must reconnect within this time
 }
 
 func commonOutages() []outage {
@@ -53,9 +53,9 @@ func commonOutages() []outage {
 	}
 }
 
-// A box restarts, a router gets another address, the one house with a public
-// address is off for a while. The circle comes back by itself, writing goes on at the
-// other houses, and nothing that was answered is lost.
+// TestCircle_RecoversFromCommonOutages runs through common outages: a box restarts, a router gets a
+// new address, and the only house with a public address is off for a while. The circle must recover
+// automatically, writes must continue in the other houses, and no acknowledged write may be lost.
 func TestCircle_RecoversFromCommonOutages(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		for _, e := range commonOutages() {

@@ -12,18 +12,20 @@ import (
 	"redhen/appliance/appliancetest"
 )
 
-// backgroundWriter writes a small file at a box every half second, and knows which were answered.
+// backgroundWriter writes a small file to a box every half second and records which writes were
+// acknowledged.
 type backgroundWriter struct {
 	box  *appliancetest.Box
 	stop func()
 
 	mu          sync.Mutex
-	ackedCopies map[string]int // by path: houses that had it, as answered
+	ackedCopies map[string]int // by path, the number of houses in the acknowledgement
 	maxLatency  time.Duration
 	writeErrors []error
 }
 
-// startBackgroundWriter has zoe write at a box until stop.
+// startBackgroundWriter starts writing files as the user zoe on the given box, until the writer is
+// stopped.
 func startBackgroundWriter(t *testing.T, box *appliancetest.Box) *backgroundWriter {
 	t.Helper()
 	round := time.Now().UnixMilli()
@@ -56,7 +58,7 @@ func (d *backgroundWriter) writeFile(ctx context.Context, path string) {
 	}
 }
 
-// stopAndVerify stops writing and looks at every box for everything that was answered.
+// stopAndVerify stops the writer and checks that every running box has every acknowledged file.
 func (d *backgroundWriter) stopAndVerify(t *testing.T, c threeHouseEnv) {
 	t.Helper()
 	d.stop()
@@ -75,7 +77,8 @@ func (d *backgroundWriter) stopAndVerify(t *testing.T, c threeHouseEnv) {
 	}
 }
 
-// A box that crashes in the moment after it was let in needs no second ticket.
+// TestJoin_SurvivesCrashAfterAdmission checks that a box that crashes just after its admission does
+// not need a second ticket.
 func TestJoin_SurvivesCrashAfterAdmission(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		joiner := c.StartBox("late", "Late House", c.Net.AddMachine())

@@ -11,9 +11,10 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// Of two houses one goes dark, whichever it is, while somebody uploads at the other. Nobody
-// presses a button: within ten seconds the first write is answered, the upload is carried on, and
-// people log in, read, write, move, remove and lock as ever. When the other house is back, it has it all.
+// TestPartition_OneOfTwoHousesKeepsServing disconnects each of two houses in turn while a user
+// uploads to the other. Without any manual step, the remaining house must acknowledge a write
+// within ten seconds and finish the upload. Users must be able to log in, read, write, move, remove
+// and lock as usual. The disconnected house must receive all changes when it returns.
 func TestPartition_OneOfTwoHousesKeepsServing(t *testing.T) {
 	for _, offlineIndex := range []int{0, 1} {
 		t.Run([]string{"oak", "mill"}[offlineIndex], func(t *testing.T) {
@@ -54,11 +55,12 @@ func TestPartition_OneOfTwoHousesKeepsServing(t *testing.T) {
 	}
 }
 
-// exerciseWhilePartitioned does once everything that people do, at a house that is alone.
+// exerciseWhilePartitioned performs each kind of file operation once on a box that is partitioned
+// from the other house.
 func exerciseWhilePartitioned(t *testing.T, b *appliancetest.Box) {
 	t.Helper()
 	b.MustHaveFile("zoe", "/read", []byte("before"))
-	fs, err := b.OpenUserSpace(t.Context(), "zoe") // logs in
+	fs, err := b.OpenUserSpace(t.Context(), "zoe") // also logs in
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,7 +86,7 @@ func exerciseWhilePartitioned(t *testing.T, b *appliancetest.Box) {
 	}
 }
 
-// listRootNames lists what zoe has at the top.
+// listRootNames returns the names in the root folder of zoe's space.
 func listRootNames(t *testing.T, b *appliancetest.Box) (list []string) {
 	t.Helper()
 	fs, err := b.OpenUserSpace(t.Context(), "zoe")

@@ -13,8 +13,8 @@ import (
 	"redhen/provision/p2p/p2ptest"
 )
 
-// withTwoHouses runs a test in simulated time with two houses that are a circle, both of which
-// vote, and an account without a box, zoe.
+// withTwoHouses runs fn in simulated time with a circle of two houses that are both voters. The
+// user zoe has an account but no box.
 func withTwoHouses(t *testing.T, fn func(t *testing.T, c *appliancetest.Env)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}})
@@ -27,8 +27,8 @@ func withTwoHouses(t *testing.T, fn func(t *testing.T, c *appliancetest.Env)) {
 	})
 }
 
-// What only the circle decides is not decided by one of two houses: it says so within ten seconds, and
-// nothing comes to pass later.
+// TestPartition_OneOfTwoHousesCannotChangeCircleState checks that one of two houses cannot change
+// the circle state alone. The request must fail within ten seconds and must not take effect later.
 func TestPartition_OneOfTwoHousesCannotChangeCircleState(t *testing.T) {
 	withTwoHouses(t, func(t *testing.T, c *appliancetest.Env) {
 		for i, box := range c.Boxes() {

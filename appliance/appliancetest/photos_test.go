@@ -15,7 +15,8 @@ import (
 	"redhen/appliance/media/phototest"
 )
 
-// loadThumbnails returns how many of zoe's photos have a print at a box, and how long it takes to get them all.
+// loadThumbnails returns how many of zoe's photos have a thumbnail on the box, and how long it
+// takes to load them all.
 func loadThumbnails(t *testing.T, box *appliancetest.Box) (thumbnails int, took time.Duration) {
 	t.Helper()
 	fs := openZoeSpace(t, box)
@@ -41,7 +42,8 @@ func openZoeSpace(t *testing.T, box *appliancetest.Box) *space.FS {
 	return fs
 }
 
-// The box that takes a photo makes its print for all houses, and they outlive it.
+// TestThumbnails_CreatedOnceAndSurviveBoxLoss checks that the box that receives a photo creates its
+// thumbnail for all houses, and that the thumbnails survive the loss of that box.
 func TestThumbnails_CreatedOnceAndSurviveBoxLoss(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		for i, box := range []*appliancetest.Box{c.hill, c.hill, c.hill, c.mill} {

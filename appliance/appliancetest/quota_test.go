@@ -21,10 +21,11 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// photoBytes is the size of a file in these tests.
+// photoBytes is the size of each file in these tests.
 const photoBytes = 500_000
 
-// withQuotaEnv is a circle with pages, in which ada, bert and carl keep a box each, and zoe none. Of two, bert's disk is small.
+// withQuotaEnv runs fn with a circle of n houses and the web UI enabled. The keepers are ada, bert
+// and carl, and the user zoe keeps no box. If n is 2, bert's box has a small disk.
 func withQuotaEnv(t *testing.T, n int, fn func(w *appliancetest.Env, boxes []*appliancetest.Box)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := appliancetest.New(t, appliancetest.Config{EnableWebUI: true, SecondVoterDelay: time.Second})
@@ -45,7 +46,7 @@ func withQuotaEnv(t *testing.T, n int, fn func(w *appliancetest.Env, boxes []*ap
 	})
 }
 
-// storedChunkBytes is what lies in the folders of chunks.
+// storedChunkBytes returns the total size of the chunk files on box b.
 func storedChunkBytes(b *appliancetest.Box) (sum int64) {
 	dir := os.DirFS(filepath.Join(b.StateDir, statedir.ChunksDir))
 	names, _ := fs.Glob(dir, "??/*")
@@ -71,6 +72,8 @@ func mustStorePhotos(t testing.TB, b *appliancetest.Box, want int64) {
 	}
 }
 
+// mustRespondWith stops the test unless the response has the given status and contains all the
+// texts.
 func mustRespondWith(t testing.TB, p appliancetest.Response, status int, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
@@ -80,7 +83,7 @@ func mustRespondWith(t testing.TB, p appliancetest.Response, status int, texts .
 	}
 }
 
-// requestAsZoe sends a request with her password.
+// requestAsZoe sends a request with zoe's password, as a WebDAV client does.
 func requestAsZoe(box *appliancetest.Box, method, path string, body []byte) appliancetest.Response {
 	basic := base64.StdEncoding.EncodeToString([]byte("zoe:" + appliancetest.PasswordFor("zoe")))
 	return box.NewBrowser().Do(method, path, bytes.NewReader(body), "Authorization", "Basic "+basic, "Depth", "0")
@@ -91,7 +94,7 @@ func TestQuota_KeeperLimitsSpaceGivenToOthers(t *testing.T) {
 		oak, hill := boxes[0], boxes[2]
 		addPhotos(oak, "zoe", 0, 3)
 		before, _ := hill.Circle().BoxSettings()
-		before.CircleQuota = 2 * photoBytes // as the first release noted it
+		before.CircleQuota = 2 * photoBytes // a quota as the first release stored it
 		if _, err := hill.Node().ProposeCommand(w.T.Context(), circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: before}}); err != nil {
 			w.T.Fatal(err)
 		}

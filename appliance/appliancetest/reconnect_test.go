@@ -15,13 +15,13 @@ import (
 	"redhen/provision/testtier"
 )
 
-// shardLeader is who leads a shard, and in which term.
+// shardLeader is the leader of a shard and its Raft term.
 type shardLeader struct {
 	box  *appliancetest.Box
 	term uint64
 }
 
-// currentLeaders returns who leads each shard now.
+// currentLeaders returns the current leader of each shard.
 func (c threeHouseEnv) currentLeaders() map[ident.ShardID]shardLeader {
 	all := map[ident.ShardID]shardLeader{}
 	for _, b := range c.Boxes() {
@@ -34,7 +34,7 @@ func (c threeHouseEnv) currentLeaders() map[ident.ShardID]shardLeader {
 	return all
 }
 
-// checkLeadersUnchanged reports every shard whose leader is another than it was.
+// checkLeadersUnchanged fails the test for every shard whose leader or term has changed.
 func checkLeadersUnchanged(t *testing.T, when string, before, after map[ident.ShardID]shardLeader) {
 	t.Helper()
 	for shard, l := range before {
@@ -44,9 +44,10 @@ func checkLeadersUnchanged(t *testing.T, when string, before, after map[ident.Sh
 	}
 }
 
-// Rule: in a night in which the provider gives every home a new address, each at its time
-// and once both at once, everything that is written at a home is kept in two houses and
-// read in all, and nobody else leads than before but for a new address.
+// TestCircle_SurvivesNightlyAddressChanges simulates a night in which the internet provider gives
+// each home router a new address, first one at a time and then both at once. Every write at a home
+// must be durable in two houses and readable in all. Leaders may change only around an address
+// change.
 func TestCircle_SurvivesNightlyAddressChanges(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		minute := func(n int) time.Duration { return time.Duration(n) * time.Minute }
@@ -65,7 +66,7 @@ func TestCircle_SurvivesNightlyAddressChanges(t *testing.T) {
 			switch now := c.currentLeaders(); {
 			case time.Now().Before(stableAfter):
 			case len(baseline) == 0:
-				baseline = now // a writer draws the lead to its box
+				baseline = now // a late baseline, because leadership first moves to the writer
 			default:
 				checkLeadersUnchanged(t, fmt.Sprintf("at %v", at), baseline, now)
 			}

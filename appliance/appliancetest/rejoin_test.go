@@ -10,14 +10,15 @@ import (
 	"redhen/appliance/appliancetest"
 )
 
-// Of three houses one is cut off, and two keepers say that its box is gone. The others go on;
-// it writes alone. When it is back it asks to come home, somebody says yes, and it is a house of
-// the circle as before: what it wrote is at all, and it has what they wrote.
+// TestRejoin_RemovedHouseMergesItsWrites disconnects one of three houses, and two keepers declare
+// its box lost. The other houses continue, and the removed box accepts writes alone. When it is
+// reconnected, it asks to rejoin and is approved. It must then be a full member again, and the
+// writes of both sides must be on all boxes.
 func TestRejoin_RemovedHouseMergesItsWrites(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		hill := c.hill.ID()
 		c.hill.Machine.SetUnplugged(true)
-		time.Sleep(15 * time.Second) // simulated
+		time.Sleep(15 * time.Second) // simulated time
 		if a := c.hill.MustWrite("carl", "/alone.txt", []byte("alone")); a.Copies != 1 {
 			t.Errorf("kept in %d houses", a.Copies)
 		}

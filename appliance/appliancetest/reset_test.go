@@ -10,8 +10,8 @@ import (
 	"redhen/appliance/circle"
 )
 
-// A box that left stays switched on: it does not ask to come home. Then it is used anew,
-// and joins the circle that it left as any new box does.
+// TestReset_RetiredBoxJoinsAsNewBox checks that a retired box that stays switched on does not ask
+// to rejoin. After a reset, the box must be able to join its former circle like any new box.
 func TestReset_RetiredBoxJoinsAsNewBox(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		c.hill.MustWrite("carl", "/before.txt", []byte("before"))
@@ -22,7 +22,7 @@ func TestReset_RetiredBoxJoinsAsNewBox(t *testing.T) {
 		if err := retireBox(t, c.hill); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(2 * time.Minute) // simulated
+		time.Sleep(2 * time.Minute) // simulated time
 		if a := c.hill.BoxInfo(); !a.HasLeftCircle || a.Claimed {
 			t.Errorf("it does not know that it left: %+v", a)
 		}

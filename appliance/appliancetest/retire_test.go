@@ -22,7 +22,8 @@ func retireBox(t *testing.T, b *appliancetest.Box) error {
 	return b.Circle().Retire(ctx, func(circle.RetireProgress) {})
 }
 
-// isActiveMember reports whether a box is in the circle, as another one knows it.
+// isActiveMember reports whether the box with the given ID is an active member of the circle,
+// according to the observer.
 func isActiveMember(t *testing.T, observer *appliancetest.Box, id ident.BoxID) (active bool) {
 	err := observer.Node().ViewCircleState(func(v circlestate.View) error {
 		active = v.Roster().IsActive(id)
@@ -34,8 +35,9 @@ func isActiveMember(t *testing.T, observer *appliancetest.Box, id ident.BoxID) (
 	return active
 }
 
-// A box retires: everything it had is at the others, which go on without it; then a
-// second one does, and the last one stays. Nothing that was written is lost.
+// TestRetire_HandsOverAllData retires one box, whose data must then be on the others, which
+// continue without it. A second box retires as well, and the last box must refuse to. No written
+// data may be lost.
 func TestRetire_HandsOverAllData(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		files := map[string][]byte{"/small.txt": []byte("small"), "/large.bin": randomBytes(3, 5<<20)}
@@ -47,7 +49,7 @@ func TestRetire_HandsOverAllData(t *testing.T) {
 		if err := retireBox(t, c.hill); err != nil {
 			t.Fatal(err)
 		}
-		c.hill.Destroy() // it may be switched off as soon as it says that it has left
+		c.hill.Destroy() // a box may be switched off as soon as it reports that it has left
 		c.WaitUntil("hill is out", time.Minute, func() bool { return !isActiveMember(t, c.oak, hill) && !isActiveMember(t, c.mill, hill) })
 		for path, body := range files {
 			c.oak.MustHaveFile("carl", path, body)
@@ -74,7 +76,8 @@ func TestRetire_HandsOverAllData(t *testing.T) {
 	})
 }
 
-// A box that alone has something does not retire, and stays what it was.
+// TestRetire_RefusedWithUnreplicatedWrite checks that a box that has the only copy of a write
+// refuses to retire and stays a member.
 func TestRetire_RefusedWithUnreplicatedWrite(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		hill := c.hill.ID()
@@ -95,8 +98,10 @@ func TestRetire_RefusedWithUnreplicatedWrite(t *testing.T) {
 	})
 }
 
-// The other of two houses goes dark while a box leaves it: the vote cannot move. The box stays as long as
-// it is needed, whoever waits for it gives up, and all goes on as before; asked again, it leaves when the house is back.
+// TestRetire_WaitsWhileBoxIsNeeded disconnects one of two houses while the other is retiring, so
+// that the vote cannot be transferred. The box must stay for as long as it is needed. The caller
+// that waits for it times out, and the box keeps working as before. After the other house is back,
+// a second request to retire must succeed.
 func TestRetire_WaitsWhileBoxIsNeeded(t *testing.T) {
 	withTwoHouses(t, func(t *testing.T, c *appliancetest.Env) {
 		oak, mill := c.Boxes()[0], c.Boxes()[1]
@@ -137,7 +142,8 @@ func TestRetire_WaitsWhileBoxIsNeeded(t *testing.T) {
 	})
 }
 
-// A box that has the only copy of a space hands that on, though no other voter is there to lead.
+// TestRetire_HandsOverOnlyCopy checks that a retiring box hands over the only copy of a space,
+// although the space has no other voter that could become its leader.
 func TestRetire_HandsOverOnlyCopy(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		c.hill.MustWrite("carl", "/only.txt", []byte("only"))

@@ -22,7 +22,8 @@ import (
 	"redhen/raftnode/maintenance/scrub"
 )
 
-// singleBoxEnv is the only box of its circle. Ada has a photo there, of one chunk.
+// singleBoxEnv is the only box of its circle. The user ada has a photo on it that consists of one
+// chunk.
 type singleBoxEnv struct {
 	*appliancetest.Box
 	env   *appliancetest.Env
@@ -47,32 +48,37 @@ func (b singleBoxEnv) must(err error) {
 	}
 }
 
-// lastMatchingFile is the last file that fits a pattern, and is not of the circle's own records.
+// lastMatchingFile returns the alphabetically last file in the state directory that matches the
+// pattern and does not belong to the circle shard.
 func (b singleBoxEnv) lastMatchingFile(pattern string) string {
 	files, _ := filepath.Glob(filepath.Join(b.StateDir, pattern))
 	return slices.Max(slices.DeleteFunc(files, func(f string) bool { return strings.Contains(f, ident.CircleShard.String()) }))
 }
 
-// reportAfterDelay is what the box says some seconds from now.
+// reportAfterDelay waits ten seconds and returns the status report of the box.
 func (b singleBoxEnv) reportAfterDelay() status.Report {
-	time.Sleep(10 * time.Second) // simulated
+	time.Sleep(10 * time.Second) // simulated time
 	r, err := b.StatusMonitor().Report(b.env.T.Context())
 	b.must(err)
 	return r
 }
 
+// runScrub runs a scrub and returns the sentence that summarizes its result.
 func (b singleBoxEnv) runScrub() string {
 	last, err := b.Node().Scrub(b.env.T.Context(), nil)
 	b.must(err)
 	return status.NewScrubResult(nil, scrub.Status{LastPass: last}, time.Now()).FullDescription(nil)
 }
 
+// readPhoto reads the photo and returns the error that the user would see.
 func (b singleBoxEnv) readPhoto() space.UserError {
 	_, err := b.TryRead(b.env.T.Context(), "ada", "/photo.jpg")
 	return space.ExplainError(err)
 }
 
-// Rule: the only box waits for no other house. It names a damaged file to its owner at once, until that is uploaded again.
+// TestSingleBox_ReportsCorruptFileToOwner checks that the only box of a circle does not wait for
+// another house to repair a corrupt file. The box must name the file to its owner at once, and keep
+// doing so until the file is uploaded again.
 func TestSingleBox_ReportsCorruptFileToOwner(t *testing.T) {
 	withSingleBox(t, func(t *testing.T, b singleBoxEnv) {
 		chunk := b.lastMatchingFile(statedir.ChunksDir + "/??/*")
@@ -121,12 +127,13 @@ func TestSingleBox_FileStaysLostAfterPeerJoins(t *testing.T) {
 	})
 }
 
-// Rule: a list that cannot be restored now is told of as that, and one that is gone is not called "all here".
+// TestSingleBox_ReportsLostCatalog checks that a box reports a catalog that it cannot restore at
+// the moment as damaged. A catalog that is lost entirely must not be reported as safe.
 func TestSingleBox_ReportsLostCatalog(t *testing.T) {
 	withSingleBox(t, func(t *testing.T, b singleBoxEnv) {
 		b.Stop()
 		state := b.lastMatchingFile(statedir.ShardsDir + "/*" + statedir.SuffixDB)
-		obstacle := state + statedir.SuffixSnapshot + "salvaged" // of a new list, as a full disk is
+		obstacle := state + statedir.SuffixSnapshot + "salvaged" // blocks a new catalog, as a full disk would
 		b.must(errors.Join(os.Remove(state), os.RemoveAll(state+statedir.SuffixStateBackup), os.MkdirAll(filepath.Join(obstacle, "x"), 0o700)))
 		b.Start()
 		if r, got := b.reportAfterDelay(), b.readPhoto(); got.Status != http.StatusServiceUnavailable || !strings.Contains(got.Problem, "damaged the list") || r.Safe != status.VerdictUnsafe {

@@ -16,18 +16,20 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// StateSnapshot is what a box has at one moment, to be compared with another moment.
+// StateSnapshot records the state of a box at one moment, so that a test can compare it with the
+// state at another.
 type StateSnapshot struct {
-	CircleState   []string          // what the circle decided, as this box knows it
-	FileChecksums map[string]string // lengths and checksums, by their names in the state directory
+	CircleState   []string          // the committed circle state on this box, as lines of text
+	FileChecksums map[string]string // length and checksum, by path in the state directory
 }
 
-// TakeSnapshot returns what the box has. Spares, and files that only say how others are reached, are left out.
+// TakeSnapshot returns the current state of the box. It omits the backup copies of state files and
+// the file that stores the addresses of other boxes.
 func (b *Box) TakeSnapshot() StateSnapshot {
 	b.env.T.Helper()
-	synctest.Wait() // no file is half-written
+	synctest.Wait() // ensures that no file is half-written
 	s := StateSnapshot{FileChecksums: map[string]string{}}
-	_ = b.Node().ViewCircleState(func(v circlestate.View) error { // without a circle there is none
+	_ = b.Node().ViewCircleState(func(v circlestate.View) error { // fails if the box is in no circle
 		s.CircleState = describeCircleState(v)
 		return nil
 	})
@@ -50,7 +52,7 @@ func fileChecksum(path string) (string, error) {
 		return "", err
 	}
 	defer f.Close()
-	sum := crc32.New(crc32.MakeTable(crc32.Castagnoli)) // nobody forges here, and logs are large
+	sum := crc32.New(crc32.MakeTable(crc32.Castagnoli)) // a CRC is enough without an attacker, and fast for large logs
 	n, err := io.Copy(sum, f)
 	return fmt.Sprintf("%d %x", n, sum.Sum32()), err
 }
@@ -80,7 +82,7 @@ func describeCircleState(v circlestate.View) (lines []string) {
 	return lines
 }
 
-// ChangesSince lists what differs between two states, a line each.
+// ChangesSince returns one line for each part of the state that differs between s and before.
 func (s StateSnapshot) ChangesSince(before StateSnapshot) (lines []string) {
 	if !slices.Equal(s.CircleState, before.CircleState) {
 		lines = append(lines, "the directory")

@@ -11,7 +11,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// restartAfterCircleMove waits until a box has ended to move into another circle, and starts it, as its program does.
+// restartAfterCircleMove waits until a box has stopped in order to move to another circle, and then
+// restarts it, as the redhen program does.
 func (v webCircleEnv) restartAfterCircleMove(b *appliancetest.Box) {
 	v.t.Helper()
 	v.WaitUntil(b.Name+" moves", time.Minute, func() bool { return len(b.Log.Lines("moves to another circle")) > 0 })
@@ -20,8 +21,9 @@ func (v webCircleEnv) restartAfterCircleMove(b *appliancetest.Box) {
 	b.Start()
 }
 
-// Four houses become two circles of two. Both go on with everybody's files, each under a new secret, and
-// although their boxes are in reach of each other, only what a person chooses goes across.
+// TestSplit_FourHousesBecomeTwoCircles splits a circle of four houses into two circles of two. Both
+// circles must continue with every user's files, each with a new circle secret. Although their
+// boxes can reach each other, only a user's choice of side may pass between them.
 func TestSplit_FourHousesBecomeTwoCircles(t *testing.T) {
 	withWebCircle(t, []string{"anna", "bela", "cleo", "dora"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		t, mill, oak, elm, ash := v.t, boxes[0], boxes[1], boxes[2], boxes[3]
@@ -71,6 +73,8 @@ func TestSplit_FourHousesBecomeTwoCircles(t *testing.T) {
 	})
 }
 
+// chosenSide returns the record of the side on which a user has chosen to stay after a circle
+// split.
 func chosenSide(t *testing.T, b *appliancetest.Box, login string) (s circlestate.SideChoice) {
 	err := b.Node().ViewCircleState(func(v circlestate.View) error {
 		a, _ := v.AccountByName(login)

@@ -11,7 +11,8 @@ import (
 	"redhen/appliance/health/status"
 )
 
-// Of two houses one lets the other go. Files that only one has are copied first; the other box begins anew.
+// TestSplit_RemovesOneOfTwoHouses lets one of two houses split the other off. Files that exist in
+// only one house must be copied first. The removed box is then reset and joins again.
 func TestSplit_RemovesOneOfTwoHouses(t *testing.T) {
 	withWebCircle(t, []string{"anna", "bela"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		mill, oak := boxes[0], boxes[1]
@@ -43,7 +44,8 @@ func TestSplit_RemovesOneOfTwoHouses(t *testing.T) {
 	})
 }
 
-// One of two houses calls the other stolen while it runs, and goes on deciding.
+// TestStolen_OneOfTwoHousesContinuesAlone checks that one of two houses can report the other as
+// stolen while that box is running, and can then commit changes alone.
 func TestStolen_OneOfTwoHousesContinuesAlone(t *testing.T) {
 	withWebCircle(t, []string{"anna", "bela"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		v.logIn(boxes[0], "anna").postWithPassword("/circle/gone", "anna", "box", "oak", "fate", "stolen", "confirm", "Oak Lane").mustContain("shut out")
@@ -52,8 +54,9 @@ func TestStolen_OneOfTwoHousesContinuesAlone(t *testing.T) {
 	})
 }
 
-// Two houses are let go while one of them is off. It hears of it later, and goes with the other by its keeper's word.
-// Somebody whose files stay behind reads where they are.
+// TestSplit_RemovedHousesFormNewCircle splits off two houses while one of them is offline. That
+// house learns of the split later, and joins the other once its keeper signs. A user whose files
+// stayed in the old circle must be told where they are.
 func TestSplit_RemovedHousesFormNewCircle(t *testing.T) {
 	withWebCircle(t, []string{"anna", "bela", "cleo", "dora"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		mill, oak, elm, ash := boxes[0], boxes[1], boxes[2], boxes[3]

@@ -19,13 +19,14 @@ import (
 	"redhen/provision/p2p/p2ptest"
 )
 
-// webCircleEnv is a circle with pages, in which robin keeps no box.
+// webCircleEnv is a circle with the web UI enabled. The user robin has an account but no box.
 type webCircleEnv struct {
 	*appliancetest.Env
 	t *testing.T
 }
 
-// withWebCircle runs a test with a house for each keeper.
+// withWebCircle runs fn in simulated time with a circle that has one house for each of the given
+// keepers.
 func withWebCircle(t *testing.T, keepers []string, fn func(v webCircleEnv, boxes []*appliancetest.Box)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}, EnableWebUI: true})
@@ -48,7 +49,8 @@ func withWebCircle(t *testing.T, keepers []string, fn func(v webCircleEnv, boxes
 	})
 }
 
-// webSession is somebody who is logged in at a box, and read is a page that they got.
+// webSession is the browser of a user who is logged in on a box. A webPage is a response that such
+// a user received.
 type (
 	webSession struct {
 		t *testing.T
@@ -70,7 +72,7 @@ func (r webSession) postForm(path string, fields ...string) webPage {
 	return webPage{r.t, r.Post(path, fields...)}
 }
 
-// postWithPassword posts a form with somebody's password.
+// postWithPassword submits a form together with the password of the given user.
 func (r webSession) postWithPassword(path, login string, fields ...string) webPage {
 	return r.postForm(path, append(fields, "password", appliancetest.PasswordFor(login))...)
 }
@@ -89,7 +91,7 @@ func (r webPage) mustContain(texts ...string) webPage {
 	return r
 }
 
-// waitForPageText waits until a page has a text.
+// waitForPageText reloads a page until it contains the text, and stops the test after two minutes.
 func (v webCircleEnv) waitForPageText(session webSession, path, text string) {
 	v.t.Helper()
 	for deadline := time.Now().Add(2 * time.Minute); !strings.Contains(session.getPage(path).plainText(), text) && time.Now().Before(deadline); {
@@ -98,7 +100,8 @@ func (v webCircleEnv) waitForPageText(session webSession, path, text string) {
 	session.getPage(path).mustContain(text)
 }
 
-// checkDurableWrite waits until a box has a new file of robin's kept in so many houses.
+// checkDurableWrite waits until box b can commit writes and robin's space is replicated in the
+// given number of houses. It then checks that a new file is durable in that many houses.
 func (v webCircleEnv) checkDurableWrite(b *appliancetest.Box, path string, houses int) {
 	v.t.Helper()
 	v.WaitUntil(b.Name+" decides, and has its copies", 3*time.Minute, func() bool {
@@ -126,7 +129,9 @@ func (v webCircleEnv) checkZipEntry(response webPage, name, want string) {
 	}
 }
 
-// Two keepers call a running box stolen. Its keeper logs in at home, reads why, takes her files, and goes on with them.
+// TestStolen_RemovedKeeperKeepsBoxAndFiles lets two keepers report a running box as stolen. The
+// keeper of that box must still be able to log in at home, read the reason, download her files, and
+// continue with them in a circle of her own.
 func TestStolen_RemovedKeeperKeepsBoxAndFiles(t *testing.T) {
 	withWebCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		mill, oak, elm := boxes[0], boxes[1], boxes[2]

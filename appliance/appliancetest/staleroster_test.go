@@ -14,7 +14,9 @@ import (
 	"redhen/provision/p2p/p2ptest"
 )
 
-// The copy that people make most: right after setting up.
+// TestStaleRoster_BoxRestoredFromEarlyBackupRecovers restores a box from the most common kind of
+// backup: a copy of its disk made right after setup, before any other box joined. The box must find
+// its circle again without losing a file.
 func TestStaleRoster_BoxRestoredFromEarlyBackupRecovers(t *testing.T) {
 	for _, peers := range [][]string{{"mill"}, {"mill", "hill"}} {
 		synctest.Test(t, func(t *testing.T) {

@@ -15,8 +15,10 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// A thief uses a box before anybody misses it. Once it is marked as stolen, its app passwords and
-// all Digest hashes are dead, the people are told, and a keeper revokes the rest.
+// TestStolen_RevokesAndQueuesCredentials covers a thief who uses a box before anyone notices that
+// it is missing. Once the box is reported as stolen, the app passwords created on it and all Digest
+// hashes must stop working. The affected users must be notified, and a keeper revokes the remaining
+// credentials.
 func TestStolen_RevokesAndQueuesCredentials(t *testing.T) {
 	withWebCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		t, ctx, mill, oak, elm := v.t, v.t.Context(), boxes[0], boxes[1], boxes[2]

@@ -24,7 +24,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// readBoxKey reads the key on the disk of a box, as a thief does.
+// readBoxKey reads the identity key from the disk of a box, as a thief could.
 func readBoxKey(t *testing.T, b *appliancetest.Box) ident.Key {
 	t.Helper()
 	raw, err := os.ReadFile(filepath.Join(b.StateDir, "box.key"))
@@ -46,7 +46,7 @@ func readBoxKey(t *testing.T, b *appliancetest.Box) ident.Key {
 	return key
 }
 
-// openVault opens the secrets of the circle as a box does.
+// openVault returns a Vault that reads and writes the circle's secrets as box b.
 func openVault(t *testing.T, b *appliancetest.Box) *vault.Vault {
 	t.Helper()
 	v, err := vault.New(vault.Config{Key: readBoxKey(t, b), Node: b.Node()})
@@ -56,7 +56,7 @@ func openVault(t *testing.T, b *appliancetest.Box) *vault.Vault {
 	return v
 }
 
-// keyRingNames names the keys with which secrets are sealed, as a box knows them.
+// keyRingNames returns the names of the vault's key rings, as box b knows them.
 func keyRingNames(t *testing.T, b *appliancetest.Box) (names []string) {
 	t.Helper()
 	err := b.Node().ViewCircleState(func(v circlestate.View) error {
@@ -69,9 +69,10 @@ func keyRingNames(t *testing.T, b *appliancetest.Box) (names []string) {
 	return names
 }
 
-// A box is stolen, and two keepers of others say so while it is in reach. From then on no
-// house speaks to it, the sessions that it gave are over elsewhere, the secrets that it knew
-// are changed, and it neither comes home nor lets anybody in.
+// TestStolen_BoxIsLockedOutAndSecretsRotate lets two other keepers report a box as stolen while it
+// is online. From then on, no house may communicate with the box, the sessions that it issued must
+// be invalid elsewhere, and the secrets that it knew must be rotated. The box must be unable to
+// rejoin or to add a user.
 func TestStolen_BoxIsLockedOutAndSecretsRotate(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		token, _, err := c.hill.Accounts().Login(t.Context(), "zoe", appliancetest.PasswordFor("zoe"))
@@ -131,7 +132,7 @@ func TestStolen_BoxIsLockedOutAndSecretsRotate(t *testing.T) {
 		if _, err := c.hill.Circle().AddAccount(ctx, carl.ID, appliancetest.UserFor("eve")); err == nil {
 			t.Error("it still decides something")
 		}
-		// Meanwhile it looked for its way home, all the time.
+		// The stolen box has been trying to rejoin all this time.
 		if isActiveMember(t, c.oak, hill) {
 			t.Error("it is back")
 		}
@@ -148,7 +149,8 @@ func TestStolen_BoxIsLockedOutAndSecretsRotate(t *testing.T) {
 	})
 }
 
-// checkStolenKeyIsRefused tries every protocol with the key of the stolen box while the door is open.
+// checkStolenKeyIsRefused connects with the key of the stolen box while an open ticket lets unknown
+// peers connect, and checks that no protocol gives it any data.
 func checkStolenKeyIsRefused(t *testing.T, c threeHouseEnv, key ident.Key) {
 	t.Helper()
 	peer := p2ptest.StartBox(t, c.Net.AddMachine(), p2p.Config{Key: key})

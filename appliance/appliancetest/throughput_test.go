@@ -27,11 +27,13 @@ var transferMiB = flag.Int("line-mib", 24, "how much crosses the lines in the te
 const (
 	uplinkRTT           = 100 * time.Millisecond
 	uplinkBitsPerSecond = 40e6
-	// uplinkPayloadRate is the bytes per second that a line leaves beside the headers of IP, UDP and QUIC.
+	// uplinkPayloadRate is the throughput of an uplink in bytes per second, after subtracting the
+	// IP, UDP and QUIC headers.
 	uplinkPayloadRate = uplinkBitsPerSecond / 8 * 0.96
 )
 
-// throughputEnv is three houses whose routers queue for a round trip.
+// throughputEnv is a circle of three houses with limited uplinks. Each router queues one round
+// trip's worth of data.
 type throughputEnv struct {
 	*appliancetest.Env
 	t               *testing.T
@@ -49,7 +51,7 @@ func withThroughputEnv(t *testing.T, fn func(s throughputEnv)) {
 		}
 		s.oak, s.mill, s.hill = startHouse("oak"), startHouse("mill"), startHouse("hill")
 		s.oak.CreateCircle("Henhouse", "ada")
-		time.Sleep(10 * time.Second) // the routers are asked for ports
+		time.Sleep(10 * time.Second) // lets the boxes request port mappings from their routers
 		s.mill.Join(s.oak, "bert")
 		s.hill.Join(s.oak, "carl")
 		s.WaitForReplication(3, 5*time.Minute)
@@ -65,7 +67,7 @@ func (s throughputEnv) openAdaSpace(b *appliancetest.Box) *space.FS {
 	return fs
 }
 
-// workload is files by their paths.
+// workload maps file paths to file contents.
 type workload map[string][]byte
 
 func videoWorkload() workload { return workload{"/film.mp4": randomBytes(1, *transferMiB<<20)} }
@@ -79,7 +81,7 @@ func photoWorkload() workload {
 	return l
 }
 
-// idealTransferTime is how long one line takes for it.
+// idealTransferTime returns the time that one uplink needs to carry all the files.
 func (l workload) idealTransferTime() time.Duration {
 	size := 0
 	for _, body := range l {
@@ -88,7 +90,7 @@ func (l workload) idealTransferTime() time.Duration {
 	return time.Duration(float64(size) / uplinkPayloadRate * float64(time.Second))
 }
 
-// uploadWorkload brings it over a home network, four files at a time.
+// uploadWorkload uploads the files at the speed of a home network, four at a time.
 func (s throughputEnv) uploadWorkload(fs *space.FS, l workload) {
 	var all sync.WaitGroup
 	slots := make(chan struct{}, 4)
@@ -104,7 +106,8 @@ func (s throughputEnv) uploadWorkload(fs *space.FS, l workload) {
 	all.Wait()
 }
 
-// waitForWorkload returns when a box has the bytes and the names of a load.
+// waitForWorkload waits until box b has all chunks and all names of the files, or until a deadline
+// passes. It returns the time at which it stopped waiting.
 func (s throughputEnv) waitForWorkload(b *appliancetest.Box, fs *space.FS, l workload) time.Time {
 	deadline := time.Now().Add(time.Minute + 3*l.idealTransferTime())
 	retryUntilOK := func(try func() error) {
@@ -125,7 +128,8 @@ func (s throughputEnv) waitForWorkload(b *appliancetest.Box, fs *space.FS, l wor
 	return time.Now()
 }
 
-// startSmallWrites writes a small file twice a second until the function is called, which checks how long that took.
+// startSmallWrites starts writing a small file about twice a second. The returned function stops
+// the writes and checks their latency.
 func (s throughputEnv) startSmallWrites(fs *space.FS) (check func()) {
 	var took []time.Duration
 	var writer sync.WaitGroup
@@ -156,7 +160,9 @@ func (s throughputEnv) startSmallWrites(fs *space.FS) (check func()) {
 	}
 }
 
-// checkTransferTime checks a time against a multiple of one line's. QUIC begins slowly, and questions and names take round trips.
+// checkTransferTime fails the test if took exceeds factor times the ideal transfer time plus the
+// given number of round trips. The round trips allow for QUIC's slow start, for requests, and for
+// replicating the file names.
 func (s throughputEnv) checkTransferTime(what string, took time.Duration, l workload, factor float64, roundTrips time.Duration) {
 	s.t.Logf("%s after %v: %.3f times one line's %v", what, took, took.Seconds()/l.idealTransferTime().Seconds(), l.idealTransferTime())
 	if limit := time.Duration(factor*float64(l.idealTransferTime())) + roundTrips*uplinkRTT; took > limit {
@@ -170,8 +176,9 @@ func forEachWorkload(t *testing.T, fn func(s throughputEnv, l workload)) {
 	}
 }
 
-// The writer's line is full and carries each byte once, the third copy is made while the second
-// is, and a small write hardly notices.
+// TestThroughput_LargeFilesSaturateUplink checks that the writer's uplink is saturated and carries
+// each byte only once. The third copy must be made at the same time as the second, and small writes
+// must hardly be delayed.
 func TestThroughput_LargeFilesSaturateUplink(t *testing.T) {
 	forEachWorkload(t, func(s throughputEnv, l workload) {
 		oak, mill, hill := s.openAdaSpace(s.oak), s.openAdaSpace(s.mill), s.openAdaSpace(s.hill)
@@ -188,7 +195,8 @@ func TestThroughput_LargeFilesSaturateUplink(t *testing.T) {
 	})
 }
 
-// A house that returns fills the lines of both others, and who reads there meanwhile goes first.
+// TestThroughput_CatchUpUsesBothPeers checks that a house that comes back online saturates the
+// uplinks of both other houses. A user who reads a file there meanwhile must get priority.
 func TestThroughput_CatchUpUsesBothPeers(t *testing.T) {
 	forEachWorkload(t, func(s throughputEnv, l workload) {
 		s.hill.Stop()

@@ -20,8 +20,8 @@ import (
 	"redhen/provision/wire"
 )
 
-// memberOnlyProtocols are the protocols of a box for members only. A new one belongs into this
-// list, and is then known to refuse strangers.
+// memberOnlyProtocols returns the protocols that a box serves only to members of its circle. Add
+// every new protocol to this list, so that the tests check that it refuses unknown peers.
 func memberOnlyProtocols() []string {
 	return []string{
 		"/redhen/beat/1", "/redhen/book/1", "/redhen/call/1", "/redhen/chunk-get/1", "/redhen/chunk-put/1", "/redhen/drill/1", "/redhen/file/1", "/redhen/flood/1",
@@ -32,8 +32,9 @@ func memberOnlyProtocols() []string {
 	}
 }
 
-// libp2pProtocols are the protocols of libp2p that a box answers: names and addresses of a
-// connection that the gater let in, relaying with an access list, hole punching.
+// libp2pProtocols returns the libp2p protocols that a box serves. They exchange identities and
+// addresses on a connection that the connection gater has admitted, relay subject to an access
+// list, and punch holes through NATs.
 func libp2pProtocols() []string {
 	return []string{
 		"/ipfs/id/1.0.0", "/ipfs/id/push/1.0.0", "/ipfs/ping/1.0.0", "/libp2p/circuit/relay/0.2.0/hop",
@@ -41,8 +42,9 @@ func libp2pProtocols() []string {
 	}
 }
 
-// A box that nobody let in gets nothing out of any protocol: while no door is open
-// not even a connection; while one is, for pairing, only that.
+// TestProtocols_RefuseUnknownPeer checks that a box that was never admitted gets no data from any
+// protocol. While no ticket is open, it must not even be able to connect. While a ticket is open,
+// it may use only the pairing protocol.
 func TestProtocols_RefuseUnknownPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}})
@@ -63,7 +65,7 @@ func TestProtocols_RefuseUnknownPeer(t *testing.T) {
 			}
 		}
 
-		checkUnknownPeerIsRefused(t, w, oak) // the door is open still: the ticket was used a moment ago
+		checkUnknownPeerIsRefused(t, w, oak) // pairing is still open, because a ticket was just used
 		time.Sleep(time.Hour)
 		before, millBefore := oak.TakeSnapshot(), mill.TakeSnapshot()
 		for _, box := range []*appliancetest.Box{oak, mill} {
@@ -90,7 +92,8 @@ func TestProtocols_RefuseUnknownPeer(t *testing.T) {
 	})
 }
 
-// checkUnknownPeerIsRefused has a stranger try every protocol of ours while the door is open.
+// checkUnknownPeerIsRefused connects as an unknown peer while pairing is open, and checks that
+// every members-only protocol refuses the peer.
 func checkUnknownPeerIsRefused(t *testing.T, w *appliancetest.Env, box *appliancetest.Box) {
 	t.Helper()
 	peer := p2ptest.StartBox(t, w.Net.AddMachine(), p2p.Config{Key: newRandomKey(t)})
@@ -117,7 +120,8 @@ func checkUnknownPeerIsRefused(t *testing.T, w *appliancetest.Env, box *applianc
 	}
 }
 
-// probeProtocol opens a stream, says something, and returns what is answered within seconds.
+// probeProtocol opens a stream, sends a meaningless message, and returns the response that arrives
+// within 20 seconds.
 func probeProtocol(ctx context.Context, peer *p2ptest.Box, to ident.BoxID, protocol string) ([]byte, error) {
 	s, err := peer.Open(ctx, to, protocol)
 	if err != nil {

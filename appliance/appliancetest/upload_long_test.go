@@ -10,7 +10,7 @@ import (
 	"redhen/provision/ident"
 )
 
-// termsByShard returns the term of every shard that a box holds.
+// termsByShard returns the Raft term of every shard that the box has a replica of.
 func termsByShard(b *appliancetest.Box) map[ident.ShardID]uint64 {
 	list := map[ident.ShardID]uint64{}
 	for _, sh := range b.NodeStatus().Shards {
@@ -19,10 +19,11 @@ func termsByShard(b *appliancetest.Box) map[ident.ShardID]uint64 {
 	return list
 }
 
-// A hundred megabytes from a house with an uplink of 1 Mbit/s. The person is answered
-// 10 s after the last byte that it is kept here and on its way; it drains by itself,
-// in little more than the line needs for one house; and all the while heartbeats keep
-// their time: no shard changes its leader and no house falls silent.
+// TestUpload_ReplicatesOverSlowUplink uploads 100 MB in a house with an uplink of 1 Mbit/s. Ten
+// seconds after the last byte, the user must get the answer that the file is stored locally and is
+// being replicated. Replication must finish automatically, in little more time than the uplink
+// needs for one copy. Heartbeats must stay on time throughout, so that no shard changes its leader
+// and no house is considered offline.
 func TestUpload_ReplicatesOverSlowUplink(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		c.hillRouter.LimitBandwidth(1e6, 20e6, 64<<10)
@@ -41,7 +42,7 @@ func TestUpload_ReplicatesOverSlowUplink(t *testing.T) {
 		smallWriteStart := time.Now()
 		a := c.hill.MustWrite("zoe", "/note.txt", []byte("while it drains"))
 		t.Logf("answered after %v; a note while it drains: kept in %d after %v", took, a.Copies, time.Since(smallWriteStart))
-		drained := c.WaitForReplication(3, 25*time.Minute) // the line alone needs 14
+		drained := c.WaitForReplication(3, 25*time.Minute) // the uplink alone needs 14 minutes
 		t.Logf("in three houses %v after the answer", drained)
 		c.oak.MustHaveFile("zoe", "/film.mp4", body)
 		c.mill.MustHaveFile("zoe", "/film.mp4", body)

@@ -15,10 +15,10 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// rateLimitedReader gives bytes at a rate, as a person's own slow line does.
+// rateLimitedReader delivers bytes at a fixed rate, like a user's slow connection.
 type rateLimitedReader struct {
 	r              io.Reader
-	bytesPerSecond int // bytes per second
+	bytesPerSecond int
 }
 
 func (s rateLimitedReader) Read(b []byte) (int, error) {
@@ -27,7 +27,7 @@ func (s rateLimitedReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// backgroundUpload is an upload under way.
+// backgroundUpload is an upload that runs in the background.
 type backgroundUpload struct {
 	result     space.WriteResult
 	err        error
@@ -35,7 +35,7 @@ type backgroundUpload struct {
 	finishedAt time.Time
 }
 
-// startUpload begins to upload a body to a box, at a rate.
+// startUpload starts uploading body to a box as the user zoe, at rate bytes per second.
 func startUpload(box *appliancetest.Box, path string, body []byte, rate int) *backgroundUpload {
 	s := &backgroundUpload{done: make(chan struct{})}
 	go func() {
@@ -55,7 +55,7 @@ func (s *backgroundUpload) wait(t *testing.T, timeout time.Duration) {
 	}
 }
 
-// checkFileAbsent ends the test when a box shows something at the path.
+// checkFileAbsent fails the test unless the path does not exist in zoe's space on box b.
 func checkFileAbsent(t *testing.T, b *appliancetest.Box, path string) {
 	t.Helper()
 	if _, err := b.TryRead(t.Context(), "zoe", path); !errors.Is(err, space.ErrNotFound) {
@@ -63,8 +63,9 @@ func checkFileAbsent(t *testing.T, b *appliancetest.Box, path string) {
 	}
 }
 
-// The box at which a large file arrives is pulled away in the middle: whoever sends
-// it gets an error, no house shows a part of it, and sending it again works.
+// TestUpload_FailsCleanlyWhenReceivingBoxCrashes crashes the box that is receiving a large file in
+// the middle of the upload. The client must get an error, no house may show a partial file, and a
+// second upload must succeed.
 func TestUpload_FailsCleanlyWhenReceivingBoxCrashes(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		body := randomBytes(7, 10<<20)
@@ -91,14 +92,14 @@ func TestUpload_FailsCleanlyWhenReceivingBoxCrashes(t *testing.T) {
 	})
 }
 
-// Another house, also the leader's, is pulled away in the middle: the upload goes on,
-// is answered, and is kept in the two that are left.
+// TestUpload_SurvivesCrashOfAnotherHouse crashes another house, including the leader's, in the
+// middle of an upload. The upload must continue and succeed, and the file must reach every house.
 func TestUpload_SurvivesCrashOfAnotherHouse(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		for i, crashed := range []*appliancetest.Box{c.mill, c.oak} {
 			path, body := fmt.Sprintf("/film %d.mp4", i), randomBytes(byte(i), 10<<20)
 			s := startUpload(c.hill, path, body, 1<<20)
-			time.Sleep(9800 * time.Millisecond) // the last chunks are on their way
+			time.Sleep(9800 * time.Millisecond) // the last chunks are in transit
 			crashed.Crash()
 			s.wait(t, time.Minute)
 			if s.err != nil || s.result.Copies < 1 {
@@ -114,8 +115,9 @@ func TestUpload_SurvivesCrashOfAnotherHouse(t *testing.T) {
 	})
 }
 
-// The line of the house is cut in the middle of an upload: it is kept in this one
-// house, which says so, and reaches the others by itself when the line is back.
+// TestUpload_SurvivesUplinkOutage cuts the uplink of a house in the middle of an upload. The house
+// must store the file and report a single copy. The file must reach the other houses automatically
+// once the uplink is back.
 func TestUpload_SurvivesUplinkOutage(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		body := randomBytes(7, 10<<20)

@@ -16,21 +16,22 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// Replica is the placement's; named here for Node.
+// Replica is an alias of [placement.Replica] for use in [Node].
 type Replica = placement.Replica
 
-// InvitationTTL is how long an invite for a person holds.
+// InvitationTTL is how long an invitation for a user is valid.
 const InvitationTTL = 7 * 24 * time.Hour
 
-// invitationCodeBytes is how many random bytes the code of an invitation has.
+// invitationCodeBytes is the number of random bytes in an invitation code.
 const invitationCodeBytes = 15
 
-// Account finds an account by its login name, or by a name of its person that nobody else has.
+// Account finds an account by its login name, or by a personal name that only one user has.
 func (c *Circle) Account(login string) (circlestate.Account, error) {
 	return c.lookupAccount(login, account.FindByName)
 }
 
-// accountByLogin finds an account by its login name alone: where another must not be taken for it.
+// accountByLogin finds an account by its login name only. It is for operations that must not hit
+// another account by mistake.
 func (c *Circle) accountByLogin(login string) (circlestate.Account, error) {
 	return c.lookupAccount(login, func(v circlestate.View, login string) (circlestate.Account, bool) {
 		return v.AccountByName(account.NormalizeLoginName(login))
@@ -48,7 +49,7 @@ func (c *Circle) lookupAccount(login string, find func(circlestate.View, string)
 	return acc, err
 }
 
-// SuggestLogin suggests a login name for a person, which nobody and nothing has in this circle.
+// SuggestLogin suggests a login name for a user. No account or space of this circle has the name.
 func (c *Circle) SuggestLogin(fullName string) (login string) {
 	err := c.readState(func(v circlestate.View) error {
 		login = account.UnusedLoginName(fullName, func(name string) bool {
@@ -64,7 +65,7 @@ func (c *Circle) SuggestLogin(fullName string) (login string) {
 	return login
 }
 
-// Accounts lists the people of the circle by their login names.
+// Accounts lists the accounts of the circle, sorted by login name.
 func (c *Circle) Accounts() (list []circlestate.Account, err error) {
 	err = c.readState(func(v circlestate.View) error {
 		for _, a := range v.Accounts() {
@@ -78,7 +79,7 @@ func (c *Circle) Accounts() (list []circlestate.Account, err error) {
 	return list, err
 }
 
-// AddAccount makes an account and its space.
+// AddAccount creates an account and its space.
 func (c *Circle) AddAccount(ctx context.Context, by ident.AccountID, p UserDetails) (circlestate.Account, error) {
 	acc, space, err := c.newAccount(ctx, by, p)
 	if err != nil {
@@ -98,7 +99,7 @@ func (c *Circle) newAccount(ctx context.Context, by ident.AccountID, p UserDetai
 	return acc, space, err
 }
 
-// newSpace is the space of a new account, with the replicas that begin it.
+// newSpace returns the space of a new account together with its initial replicas.
 func (c *Circle) newSpace(acc circlestate.Account) (*circlestate.SpaceSpec, error) {
 	first, err := c.cfg.Node.InitialReplicas(acc.Space, acc.ID, 0)
 	if err != nil {
@@ -110,7 +111,7 @@ func (c *Circle) newSpace(acc circlestate.Account) (*circlestate.SpaceSpec, erro
 	}, nil
 }
 
-// SetPassword changes a password with the old one, and ends all sessions.
+// SetPassword changes a password, given the old one, and ends all sessions of the account.
 func (c *Circle) SetPassword(ctx context.Context, login, old, password string) error {
 	acc, err := c.Account(login)
 	if err != nil {
@@ -123,8 +124,8 @@ func (c *Circle) SetPassword(ctx context.Context, login, old, password string) e
 	return c.proposePassword(ctx, put, password, acc.ID)
 }
 
-// ResetPassword sets a password without the old one: by presence at this box. Its own
-// keeper asks for their word in the same go.
+// ResetPassword sets a password without the old one. The authorization is physical access to this
+// box. If the account is the keeper of this box, ResetPassword also requests their new keeper key.
 func (c *Circle) ResetPassword(ctx context.Context, login, password string) error {
 	acc, err := c.Account(login)
 	if err != nil {
@@ -142,8 +143,8 @@ func (c *Circle) ResetPassword(ctx context.Context, login, password string) erro
 	return err
 }
 
-// recordPasswordReset has the diary say at every box that a password was set without the old
-// one, so that its owner hears of it wherever they log in next.
+// recordPasswordReset records in the event log that a password was set without the old one. The
+// account's owner then learns of it at whichever box they log in next.
 func (c *Circle) recordPasswordReset(ctx context.Context, acc circlestate.Account) error {
 	r := c.Roster()
 	me, _ := r.Box(c.cfg.Key.BoxID())
@@ -154,7 +155,7 @@ func (c *Circle) recordPasswordReset(ctx context.Context, acc circlestate.Accoun
 	return err
 }
 
-// RemoveAccount ends an account; its space stays.
+// RemoveAccount removes an account. Its space remains.
 func (c *Circle) RemoveAccount(ctx context.Context, login string) error {
 	acc, err := c.accountByLogin(login)
 	if err != nil {
@@ -164,13 +165,13 @@ func (c *Circle) RemoveAccount(ctx context.Context, login string) error {
 	return err
 }
 
-// Invitation lets one person make an account; the code is its only secret.
+// Invitation allows one user to create an account. The code is its only secret.
 type Invitation struct {
 	Code    string
 	Expires time.Time
 }
 
-// InviteAccount invites a person. The login name is a proposal and may be empty.
+// InviteAccount creates an invitation for a user. The login name is a suggestion and may be empty.
 func (c *Circle) InviteAccount(ctx context.Context, by ident.AccountID, login, fullName string) (Invitation, error) {
 	if err := c.checkUserLimit(); err != nil {
 		return Invitation{}, err
@@ -189,7 +190,8 @@ func (c *Circle) InviteAccount(ctx context.Context, by ident.AccountID, login, f
 	return Invitation{code, now.Add(InvitationTTL)}, nil
 }
 
-// LookupInvitation returns what an invitation says, false when it does not hold (any more).
+// LookupInvitation returns the invitation that has the given code. It returns false if the
+// invitation is unknown, used or expired.
 func (c *Circle) LookupInvitation(code string) (inv circlestate.Invite, ok bool) {
 	err := c.readState(func(v circlestate.View) error {
 		inv, ok = v.Invite(hashInvitationCode(code))
@@ -198,7 +200,7 @@ func (c *Circle) LookupInvitation(code string) (inv circlestate.Invite, ok bool)
 	return inv, err == nil && ok && inv.Expires > c.cfg.Now().UnixMilli()
 }
 
-// RedeemInvitation makes an account by an invitation, which is used up.
+// RedeemInvitation creates an account from an invitation and uses the invitation up.
 func (c *Circle) RedeemInvitation(ctx context.Context, code string, p UserDetails) (circlestate.Account, error) {
 	inv, ok := c.LookupInvitation(code)
 	if !ok {
@@ -212,13 +214,13 @@ func (c *Circle) RedeemInvitation(ctx context.Context, code string, p UserDetail
 	return acc, err
 }
 
-// IsInvitationCode reports whether a text has the form of the code of an invitation.
+// IsInvitationCode reports whether text has the format of an invitation code.
 func IsInvitationCode(text string) bool {
 	secret, err := base32.StdEncoding.DecodeString(strings.ToUpper(normalizeInvitationCode(text)))
 	return err == nil && len(secret) == invitationCodeBytes
 }
 
-// normalizeInvitationCode returns a typed code as it was made.
+// normalizeInvitationCode returns a typed invitation code in the form in which it was generated.
 func normalizeInvitationCode(typed string) string {
 	return strings.ToLower(strings.Map(func(r rune) rune {
 		if r == '-' || r == ' ' {

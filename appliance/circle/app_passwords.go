@@ -8,8 +8,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// AddAppPassword draws a password for one program or machine of an account. It is
-// shown once and stored nowhere.
+// AddAppPassword generates an app password for one client or device of an account. The password is
+// shown once and is not stored anywhere.
 func (c *Circle) AddAppPassword(ctx context.Context, login, label string) (id, password string, err error) {
 	acc, err := c.Account(login)
 	if err != nil {
@@ -21,7 +21,7 @@ func (c *Circle) AddAppPassword(ctx context.Context, login, label string) (id, p
 	return d.ID, password, err
 }
 
-// RemoveAppPassword takes a device password away.
+// RemoveAppPassword revokes the app password that has the given ID.
 func (c *Circle) RemoveAppPassword(ctx context.Context, login, id string) error {
 	acc, err := c.Account(login)
 	if err != nil {
@@ -31,9 +31,10 @@ func (c *Circle) RemoveAppPassword(ctx context.Context, login, id string) error 
 	return err
 }
 
-// IssueAppPasswordForClient draws a device password, named after the app, for one that came with the account's own.
-// Nobody is there to ask whether a device of that name is another phone, so that stays;
-// only where the account is full, the oldest of that name makes room.
+// IssueAppPasswordForClient generates an app password, named after the client, for a client that
+// logged in with the account's main password. The user cannot be asked whether an existing app
+// password of that name belongs to another phone, so that password stays valid. The oldest app
+// password of that name is removed only if the account has reached its limit.
 func (c *Circle) IssueAppPasswordForClient(ctx context.Context, login, userAgent string) (password string, err error) {
 	acc, err := c.Account(login)
 	if err != nil {
@@ -52,7 +53,8 @@ func (c *Circle) IssueAppPasswordForClient(ctx context.Context, login, userAgent
 	return password, nil
 }
 
-// RevokeAppPasswordBySecret removes the device that has this password; a *RefusedError with directory.Missing says that none has.
+// RevokeAppPasswordBySecret revokes the app password that equals password. It returns a
+// [*RefusedError] with [circlestate.NotFound] if the account has no such app password.
 func (c *Circle) RevokeAppPasswordBySecret(ctx context.Context, login, password string) error {
 	acc, err := c.Account(login)
 	if err != nil {
@@ -65,8 +67,8 @@ func (c *Circle) RevokeAppPasswordBySecret(ctx context.Context, login, password 
 	return c.RemoveAppPassword(ctx, acc.Name, d.ID)
 }
 
-// LoginFlowStatus reports whether somebody has said yes to an app already, and whether it is, and
-// still is, a device of this account.
+// LoginFlowStatus reports whether any user has already approved a client's login flow (answered),
+// and whether the resulting app password belongs to this account and is still valid (mine).
 func (c *Circle) LoginFlowStatus(login string, flow account.LoginFlow) (answered, mine bool, err error) {
 	err = c.readState(func(v circlestate.View) error {
 		acc, _ := v.AccountByName(login)
@@ -78,9 +80,13 @@ func (c *Circle) LoginFlowStatus(login string, flow account.LoginFlow) (answered
 	return answered || mine, mine, err
 }
 
-// ApproveLoginFlow lets in an app that knocks, in place of the device with the ID instead, if there is
-// one. To say it again does nothing. The error is account.ErrCodeUsed when the app was let in
-// by somebody else, or shut out since; a *RefusedError with directory.Full when there is no room.
+// ApproveLoginFlow approves a client's login flow and adds its app password to the account. The new
+// password replaces the app password whose ID is replaceID, if there is one. Repeating the call has
+// no effect.
+//
+// The error is [account.ErrCodeUsed] if another user approved the flow or if its app password has
+// since been revoked. It is a [*RefusedError] with [circlestate.LimitReached] if the account has
+// reached its limit of app passwords.
 func (c *Circle) ApproveLoginFlow(ctx context.Context, login string, flow account.LoginFlow, replaceID string) error {
 	acc, err := c.accountByLogin(login)
 	if err != nil {
@@ -92,14 +98,15 @@ func (c *Circle) ApproveLoginFlow(ctx context.Context, login string, flow accoun
 	replaces := slices.ContainsFunc(acc.AppPasswords, func(d circlestate.AppPassword) bool { return d.ID == replaceID })
 	if len(acc.AppPasswords) >= circlestate.MaxAppPasswords {
 		if !replaces {
-			return &RefusedError{circlestate.LimitReached} // unasked: a refusal would use the link up
+			return &RefusedError{circlestate.LimitReached} // do not propose: a rejected command would use up the link
 		}
 		if err := c.RemoveAppPassword(ctx, acc.Name, replaceID); err != nil {
 			return err
 		}
 		replaces = false
 	}
-	// Invariant: a link counts once in the whole circle, which decides a command of one ID once.
+	// Invariant: a login link can be used only once in the whole circle, because the circle applies
+	// each command ID only once.
 	if _, err := c.propose(ctx, circlestate.Command{ID: flow.ID(), AddAppPassword: &circlestate.AddAppPassword{Account: acc.ID, AppPassword: flow.AppPassword()}}); err != nil {
 		return err
 	}
@@ -109,7 +116,8 @@ func (c *Circle) ApproveLoginFlow(ctx context.Context, login string, flow accoun
 	return c.RemoveAppPassword(ctx, acc.Name, replaceID)
 }
 
-// checkAlreadyApproved is Answered, with account.ErrCodeUsed for an answer that left no device here.
+// checkAlreadyApproved is like [Circle.LoginFlowStatus], but it returns [account.ErrCodeUsed] if
+// the flow was approved and this account does not have its app password.
 func (c *Circle) checkAlreadyApproved(login string, flow account.LoginFlow) (bool, error) {
 	answered, mine, err := c.LoginFlowStatus(login, flow)
 	if err == nil && answered && !mine {

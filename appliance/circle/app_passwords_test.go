@@ -6,7 +6,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// acceptsPassword reports whether a password is one of anna's.
+// acceptsPassword reports whether password is anna's password or one of her app passwords.
 func (w *testEnv) acceptsPassword(password string) bool {
 	_, err := w.cfg.Accounts.CheckPassword(w.t.Context(), "anna", password)
 	return err == nil

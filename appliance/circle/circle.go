@@ -1,7 +1,21 @@
-// Package circle is what people decide about their circle, as the doors and the
-// command line offer it: begin one, invite and join, accounts and their passwords,
-// which box is gone. It turns a person's word into the directory's commands and
-// signs what must be signed.
+// Package circle implements the administrative operations that the frontends and the command line
+// offer: creating a circle, inviting and joining boxes, managing accounts and passwords, and
+// declaring boxes lost. It translates each request into commands for the replicated circle state
+// and adds the signatures that they need.
+//
+// The package uses these terms:
+//
+//   - The roster is the chain of signed changes that says which boxes belong to the circle.
+//   - A petition is a roster change that is waiting for more signatures.
+//   - A keeper key is the key with which a keeper signs roster changes. The keeper's password
+//     decrypts it.
+//   - A ticket invites one box. A gift is a box that is prepared for somebody else and joins by
+//     itself.
+//   - A space is a tree of files. Each space, and the circle state itself, is a shard: one Raft
+//     group with replicas on several boxes.
+//   - A takeover lets the surviving boxes continue after most houses were lost.
+//   - A box retires when it leaves the circle voluntarily.
+//   - The format level says which stored and network formats a box can read.
 package circle
 
 import (
@@ -23,7 +37,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Errors that the doors turn into sentences.
+// Errors that the frontends explain to the user; see [Explain].
 var (
 	ErrNoCircle  = errors.New("this box is in no circle yet")
 	ErrInCircle  = errors.New("this box is in a circle already")
@@ -33,17 +47,17 @@ var (
 	ErrNotKeeper = errors.New("that account keeps no box of this circle")
 	ErrOwnHouse  = errors.New("that is the house of this box")
 
-	// ErrNoQuorum says that too few houses are in reach to decide anything: nothing was asked.
+	// ErrNoQuorum means that too few houses are online to commit a command. Nothing was proposed.
 	ErrNoQuorum = errors.New("needs one more house")
 )
 
-// RefusedError is a decision that the circle did not take; Code says why.
+// RefusedError means that the circle state rejected a command. Code gives the reason.
 type RefusedError struct{ Code circlestate.ResultCode }
 
-// Error names the code.
+// Error returns a message that contains the rejection code.
 func (e *RefusedError) Error() string { return "the circle refused: " + string(e.Code) }
 
-// Node is what circle needs of the box's node; *raftnode.Node is one.
+// Node is the part of the box's Raft node that this package uses. [*raftnode.Node] implements it.
 type Node interface {
 	ViewCircleState(fn func(circlestate.View) error) error
 	ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
@@ -58,42 +72,44 @@ type Node interface {
 
 var _ Node = (*raftnode.Node)(nil)
 
-// Config is what a Circle stands on; all fields but Now, Program and the last two are needed, Status by Retire alone.
+// Config holds the dependencies of a [Circle]. Now, Program, WasMember and FallbackMembers are
+// optional. Only [Circle.Retire] needs Status.
 type Config struct {
 	Key      ident.Key
-	Dir      string // where tickets are kept
+	Dir      string // directory in which tickets are stored
 	Node     Node
 	Host     Host
 	Accounts *account.Authenticator
 	Hasher   *account.Hasher
 	Program  Program
 	Logger   *slog.Logger
-	Status   func(context.Context) (raftnode.Status, error) // what this box knows of itself
-	Now      func() time.Time                               // the date, as other boxes share it; nil: time.Now
+	Status   func(context.Context) (raftnode.Status, error) // returns the status of the local node
+	Now      func() time.Time                               // the clock shared with other boxes; nil means time.Now
 
-	WasMember       bool         // the box's disk says that it was in a circle
-	FallbackMembers []p2p.Member // whom to ask for the directory where the members of last time are not known
+	WasMember       bool         // the disk shows that this box has been in a circle
+	FallbackMembers []p2p.Member // boxes to ask for the circle state if the saved member list is unavailable
 }
 
-// Circle takes people's decisions. It is safe for concurrent use.
+// Circle carries out administrative operations on the circle of this box. It is safe for concurrent
+// use.
 type Circle struct {
 	cfg             Config
 	log             *slog.Logger
 	inviter         *pair.Inviter
-	savedRosterHead [32]byte // head of the roster that was remembered last; FollowMembers alone
+	savedRosterHead [32]byte // head of the roster whose members were last saved; used only by FollowMembers
 
-	settingsMu           sync.Mutex // one at a time changes the settings of this box
-	joinMu               sync.Mutex // one at a time begins a circle or enters one
+	settingsMu           sync.Mutex // serializes changes to this box's settings
+	joinMu               sync.Mutex // serializes creating and joining a circle
 	previewLock          previewLock
-	pendingRoster        atomic.Pointer[roster.State] // told by others, and on its way to the directory here; nil: none
-	pendingRosterChanged chan struct{}                // capacity 1: ahead changed
-	admitted             atomic.Bool                  // this box was let in, though its directory may not be here yet
-	wasMember            atomic.Bool                  // this box was in a circle, whatever its directory says now
-	retired              atomic.Bool                  // this box has left, though its directory may not say so yet
-	retireCalled         atomic.Bool                  // Retire was called since the start
+	pendingRoster        atomic.Pointer[roster.State] // a roster from other boxes that the local circle state will catch up with, or nil
+	pendingRosterChanged chan struct{}                // capacity 1; signals that pendingRoster changed
+	admitted             atomic.Bool                  // this box was admitted, although the circle state may not have arrived yet
+	wasMember            atomic.Bool                  // this box has been in a circle, whatever the local circle state says
+	retired              atomic.Bool                  // this box has retired, although the local circle state may not show it yet
+	retireCalled         atomic.Bool                  // Retire has been called since this process started
 }
 
-// New returns a Circle over a node and a host that are about to run.
+// New returns a Circle for a node and a host that are about to be started.
 func New(cfg Config) (*Circle, error) {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
@@ -103,35 +119,36 @@ func New(cfg Config) (*Circle, error) {
 	return c, c.openInviter()
 }
 
-// UserDetails is somebody who gets an account.
+// UserDetails holds the details that a user enters to get an account.
 type UserDetails struct {
-	Login    string // see account.CheckLoginName
+	Login    string // see [account.CheckLoginName]
 	FullName string
 	Password string
-	// LoginGenerated says that they chose no Login: it was made of their name, by which they may
-	// have an account already.
+	// LoginGenerated means that the user did not choose Login. It was derived from their full name,
+	// under which they may already have an account.
 	LoginGenerated bool
 }
 
-// BoxLocation says what a box is called and where it stands.
+// BoxLocation names a box and the house that it is in.
 type BoxLocation struct {
-	House string // a new house's name, or an existing one's
+	House string // name of a new or an existing house
 	Box   string
-	// ExistingHouse says that House names a house of the circle, in which the box stands too.
+	// ExistingHouse means that House names an existing house of the circle, which the box is added
+	// to.
 	ExistingHouse bool
 }
 
-// normalized returns the place with names as the roster takes them.
+// normalized returns p with its names normalized as the roster requires.
 func (p BoxLocation) normalized() BoxLocation {
 	p.House, p.Box = roster.NormalizeName(p.House), roster.NormalizeName(p.Box)
 	return p
 }
 
-// Create begins a circle of this one box.
+// Create creates a new circle that consists of this box.
 func (c *Circle) Create(ctx context.Context, name string, place BoxLocation, keeper UserDetails) error {
 	c.joinMu.Lock()
 	defer c.joinMu.Unlock()
-	if savedMembers, _ := LoadSavedMembers(c.cfg.Dir); c.hasEverJoined() || len(savedMembers) > 0 { // a damaged list is none
+	if savedMembers, _ := LoadSavedMembers(c.cfg.Dir); c.hasEverJoined() || len(savedMembers) > 0 { // a corrupt member list counts as empty
 		return ErrInCircle
 	}
 	acc, err := c.cfg.Hasher.NewKeeperAccount(ctx, account.NormalizeLoginName(keeper.Login), keeper.FullName, keeper.Password)
@@ -147,7 +164,7 @@ func (c *Circle) Create(ctx context.Context, name string, place BoxLocation, kee
 		Keeper: acc.ID, KeeperKey: acc.KeeperKey, Time: now, Nonce: roster.NewNonce(),
 	}, c.cfg.Key)
 	if err := roster.Validate(change); err != nil {
-		return err // before anything is kept
+		return err // fail before anything is stored
 	}
 	space := circlestate.Space{ID: acc.Space, Name: acc.Name, Owner: acc.ID, Created: now}
 	if err := c.cfg.Node.Bootstrap(ctx, circlestate.CreateCircle{Change: change, Account: acc, Space: &space}); err != nil {
@@ -157,17 +174,18 @@ func (c *Circle) Create(ctx context.Context, name string, place BoxLocation, kee
 	return nil
 }
 
-// IsStateMissing reports whether this box is in a circle whose records it cannot read.
+// IsStateMissing reports whether this box belongs to a circle but cannot read the circle state.
 func (c *Circle) IsStateMissing() bool { return c.wasMember.Load() && !c.IsClaimed() }
 
-// hasEverJoined reports whether this box may neither begin a circle nor enter one.
+// hasEverJoined reports whether this box is or was in a circle, and therefore may neither create
+// nor join one.
 func (c *Circle) hasEverJoined() bool {
 	// mutant: let a box without records be claimed
 	return c.wasMember.Load() || c.admitted.Load() || c.IsClaimed()
 }
 
-// IsClaimed reports whether the records here say that this box is in a circle. Where they do not, it may
-// still be no new one: see Lacks.
+// IsClaimed reports whether the local circle state shows that this box is in a circle. A false
+// result does not prove that the box is new; see [Circle.IsStateMissing].
 func (c *Circle) IsClaimed() bool {
 	return c.cfg.Node.ViewCircleState(func(v circlestate.View) error {
 		if v.Roster() == nil {
@@ -177,10 +195,12 @@ func (c *Circle) IsClaimed() bool {
 	}) == nil
 }
 
-// commitTimeout is how long somebody waits for enough houses, and then for what they decide.
+// commitTimeout is how long a request waits for a quorum of houses, and then again for its command
+// to commit.
 const commitTimeout = 10 * time.Second
 
-// propose has the circle decide what somebody waits for, and turns a refusal into an error.
+// propose waits for a quorum and proposes a command that a user is waiting for. A rejection is
+// returned as a [*RefusedError].
 func (c *Circle) propose(ctx context.Context, cmd circlestate.Command) (circlestate.Outcome, error) {
 	if err := c.waitForQuorum(ctx); err != nil {
 		return circlestate.Outcome{}, err
@@ -190,8 +210,9 @@ func (c *Circle) propose(ctx context.Context, cmd circlestate.Command) (circlest
 	return c.proposeNow(ctx, cmd)
 }
 
-// waitForQuorum waits until enough houses are in reach; an election ends by itself. Who gets
-// ErrNoQuorum asks for nothing, so that nothing comes to pass later.
+// waitForQuorum waits until enough houses are online, which gives a running election time to
+// finish. A caller that gets [ErrNoQuorum] must not propose its command, so that the command cannot
+// take effect later.
 func (c *Circle) waitForQuorum(ctx context.Context) error {
 	if c.IsExcluded() {
 		return ErrExcluded
@@ -209,7 +230,8 @@ func (c *Circle) waitForQuorum(ctx context.Context) error {
 	return nil
 }
 
-// proposeNow is command for as long as ctx allows.
+// proposeNow is like [Circle.propose], but it does not wait for a quorum first and only ctx limits
+// its duration.
 func (c *Circle) proposeNow(ctx context.Context, cmd circlestate.Command) (circlestate.Outcome, error) {
 	out, err := c.cfg.Node.ProposeCommand(ctx, cmd)
 	if err == nil && out.Code != circlestate.Done && out.Code != circlestate.PetitionPending {
@@ -218,7 +240,8 @@ func (c *Circle) proposeNow(ctx context.Context, cmd circlestate.Command) (circl
 	return out, err
 }
 
-// readState reads the directory.
+// readState calls fn with a view of the circle state. It returns [ErrNoCircle] if this box is not
+// in a circle.
 func (c *Circle) readState(fn func(circlestate.View) error) error {
 	err := c.cfg.Node.ViewCircleState(func(v circlestate.View) error {
 		if v.Roster() == nil {
@@ -232,8 +255,8 @@ func (c *Circle) readState(fn func(circlestate.View) error) error {
 	return err
 }
 
-// FindBox finds an active or former box by its name, its ID, or the name of its house
-// when that has only one.
+// FindBox finds an active or former box by its name, by its ID, or by the name of its house if the
+// house has only one box.
 func (c *Circle) FindBox(name string) (found roster.Box, err error) {
 	err = c.readState(func(v circlestate.View) error {
 		found, err = findBox(v.Roster(), name)
@@ -268,7 +291,8 @@ func findBox(r *roster.State, name string) (roster.Box, error) {
 	return roster.Box{}, fmt.Errorf("%w: %q", ErrNoBox, name)
 }
 
-// findBoxBySimilarName finds the one box whose name, or whose house's, is typed in another way.
+// findBoxBySimilarName finds the only active box whose name, or the name of whose house, is another
+// spelling of name.
 func findBoxBySimilarName(r *roster.State, name string) (found roster.Box, ok bool) {
 	n := 0
 	for _, b := range r.Members() {

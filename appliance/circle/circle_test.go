@@ -108,7 +108,7 @@ func TestDeclareLost_RequiresEntitledKeepers(t *testing.T) {
 	if err != nil || remaining != 1 {
 		t.Fatalf("first keeper: %d more, %v; want 1", remaining, err)
 	}
-	w.now = w.now.Add(time.Hour) // the second keeper comes later, and means the same
+	w.now = w.now.Add(time.Hour) // the second keeper signs the same declaration an hour later
 	if remaining, err = w.ReplaceBox(ctx, "oak", "elm", "eva", passwordFor("eva")); err != nil || remaining != 0 {
 		t.Fatalf("second keeper: %d more, %v; want 0", remaining, err)
 	}
@@ -120,8 +120,8 @@ func TestDeclareLost_RequiresEntitledKeepers(t *testing.T) {
 	w.wantErrorCode("gone already", err, "no-box")
 }
 
-// The words of keepers that a box is stolen count together, and not with those that it is
-// gone; a box that is gone may turn out to be stolen, and a stolen one is nothing else ever.
+// Signatures that declare a box stolen add up, separately from those that declare it lost. A lost
+// box can later be declared stolen, but the status of a stolen box never changes.
 func TestDeclareStolen_CountsSignaturesSeparately(t *testing.T) {
 	w := newEnvWithCircle(t)
 	ctx := t.Context()
@@ -185,8 +185,8 @@ func TestPropose_ReportsPartition(t *testing.T) {
 	w.wantErrorCode("add an account", err, "apart")
 }
 
-// Who knows that too few houses are in reach asks for nothing, so that nothing comes to pass later;
-// an election that ends in time is not noticed.
+// A box that knows that it has no quorum proposes nothing, so the command cannot take effect later.
+// An election that finishes in time causes no error.
 func TestPropose_WaitsForQuorumBeforeProposing(t *testing.T) {
 	w := newEnvWithCircle(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -210,8 +210,8 @@ func TestPropose_WaitsForQuorumBeforeProposing(t *testing.T) {
 	})
 }
 
-// A box that asks again for its welcome may have lost its disk: what it promised as
-// a replica is forgotten, so it may not go on under the same number anywhere.
+// A box that asks for its welcome message again may have lost its disk and forgotten what its
+// replicas promised. It must therefore not keep its replica ID in any shard.
 func TestAdmit_ReadmittedBoxGetsNewReplicaIDs(t *testing.T) {
 	w := newEnvWithCircle(t)
 	oak := w.admitBox("Oak Street", "oak", "ben")

@@ -9,14 +9,15 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// DeclareLost has a keeper say that a box is lost for good, with their password. The
-// circle then brings its copies to other houses. It returns how many more keepers
-// must say so before it counts.
+// DeclareLost records a keeper's signature that a box is permanently lost. The password decrypts
+// the keeper's key. Once the declaration takes effect, the circle recreates the box's replicas in
+// other houses. DeclareLost returns how many more keepers must sign before that.
 func (c *Circle) DeclareLost(ctx context.Context, box string, keeper, password string) (remaining int, err error) {
 	return c.signRemoval(ctx, roster.KindDeclareLost, box, "", keeper, password)
 }
 
-// ReplaceBox is Gone with the box that takes the lost one's place.
+// ReplaceBox is like [Circle.DeclareLost], and also names the box that takes the place of the lost
+// one.
 func (c *Circle) ReplaceBox(ctx context.Context, old, replacement string, keeper, password string) (remaining int, err error) {
 	if replacement == "" {
 		return 0, fmt.Errorf("%w: a replacement has a name", ErrNoBox)
@@ -24,14 +25,15 @@ func (c *Circle) ReplaceBox(ctx context.Context, old, replacement string, keeper
 	return c.signRemoval(ctx, roster.KindDeclareLost, old, replacement, keeper, password)
 }
 
-// DeclareStolen is Gone for a box that is in wrong hands, or Replace when replacement is not
-// empty: the box is never let in again, the sessions that it gave end, and the secrets
-// that it knew are changed.
+// DeclareStolen is like [Circle.DeclareLost] for a box that is in the wrong hands, or like
+// [Circle.ReplaceBox] if replacement is not empty. A stolen box is never admitted again, the
+// sessions that it issued end, and the secrets that it knew are rotated.
 func (c *Circle) DeclareStolen(ctx context.Context, box, replacement string, keeper, password string) (remaining int, err error) {
 	return c.signRemoval(ctx, roster.KindDeclareStolen, box, replacement, keeper, password)
 }
 
-// signRemoval signs a change of kind Gone or Stolen, and sends it.
+// signRemoval signs and submits a roster change of kind [roster.KindDeclareLost] or
+// [roster.KindDeclareStolen].
 func (c *Circle) signRemoval(ctx context.Context, kind roster.Kind, box, replacement, keeper, password string) (int, error) {
 	acc, err := c.Account(keeper)
 	if err != nil {
@@ -60,7 +62,8 @@ func (c *Circle) signRemoval(ctx context.Context, kind roster.Kind, box, replace
 	return out.MissingSignatures, err
 }
 
-// waitForRemoval waits until a box has given its vote away, and is out; see directory.View.Parts.
+// waitForRemoval waits until a box has handed over its Raft vote and has been removed from the
+// roster; see [circlestate.View.PendingDepartures].
 func (c *Circle) waitForRemoval(ctx context.Context, box ident.BoxID) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*commitTimeout)
 	defer cancel()
@@ -77,8 +80,8 @@ func (c *Circle) waitForRemoval(ctx context.Context, box ident.BoxID) error {
 	}
 }
 
-// removalBody is the body of the change; that of a petition which waits for the same
-// when there is one, so that the signatures come together.
+// removalBody returns the body of the roster change that removes a box. If an equivalent petition
+// is pending, it returns the body of that petition, so that the signatures add up.
 func (c *Circle) removalBody(kind roster.Kind, box, replacement string) (body roster.RemoveBody, err error) {
 	err = c.readState(func(v circlestate.View) error {
 		r := v.Roster()
@@ -86,7 +89,7 @@ func (c *Circle) removalBody(kind roster.Kind, box, replacement string) (body ro
 		if err != nil {
 			return err
 		}
-		// One that left, or was taken over, may turn out to be in wrong hands.
+		// A box that has retired, or was removed by a takeover, can still turn out to be stolen.
 		if former := kind == roster.KindDeclareStolen && lost.Status != roster.StatusStolen; !r.IsActive(lost.ID) && !former {
 			return fmt.Errorf("%w: %q is in the circle no more", ErrNoBox, box)
 		}
@@ -108,13 +111,14 @@ func (c *Circle) removalBody(kind roster.Kind, box, replacement string) (body ro
 	return body, err
 }
 
-// equalIgnoringTime reports whether two bodies say the same, whenever they were written.
+// equalIgnoringTime reports whether two bodies are equal apart from their timestamps.
 func equalIgnoringTime(a, b roster.RemoveBody) bool {
 	a.Time = b.Time
 	return a == b
 }
 
-// checkRemoval finds out here what the circle would refuse, to say why.
+// checkRemoval checks locally whether the circle would reject the change, so that the caller gets a
+// specific reason.
 func (c *Circle) checkRemoval(key ident.Key, box ident.BoxID, change roster.Change) error {
 	return c.readState(func(v circlestate.View) error {
 		if !v.Roster().CanSignRemoval(key.Public(), box) {

@@ -20,17 +20,17 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// fakeNode is a directory of one box in memory.
+// fakeNode implements [Node] with the circle state of one box in memory.
 type fakeNode struct {
 	box ident.BoxID
 
-	mu           sync.Mutex // guards what follows
+	mu           sync.Mutex // guards the fields below
 	machine      circlestate.StateMachine
-	state        *kv.Layer // nil before a circle is founded
+	state        *kv.Layer // nil until a circle is created
 	index        uint64
-	failCommands bool        // nothing is decided
-	partitioned  atomic.Bool // and this box knows it
-	takeoverErr  error       // of takeovers
+	failCommands bool        // commands fail with the partition error
+	partitioned  atomic.Bool // the node reports that it is partitioned
+	takeoverErr  error       // returned by TakeOver if not nil
 }
 
 var _ Node = (*fakeNode)(nil)
@@ -119,7 +119,7 @@ func (n *fakeNode) InitialReplicas(ident.ShardID, ident.AccountID, int) ([]Repli
 
 func (n *fakeNode) CircleChanged() <-chan struct{} { return make(chan struct{}) }
 
-// testEnv is a box with its circle, and a clock.
+// testEnv is a box with its [Circle], a fake node and a fake clock.
 type testEnv struct {
 	t *testing.T
 	*Circle
@@ -128,7 +128,7 @@ type testEnv struct {
 	now  time.Time
 }
 
-// cheapHashCost is what a hash costs in tests.
+// cheapHashCost returns password hashing parameters that are fast enough for tests.
 func cheapHashCost() account.HashCost { return account.HashCost{Passes: 1, MemoryKiB: 64} }
 
 func newTestEnv(t *testing.T) *testEnv {
@@ -163,7 +163,7 @@ func testUser(login string) UserDetails {
 	return UserDetails{Login: login, Password: passwordFor(login)}
 }
 
-// newEnvWithCircle is a world with a circle that anna founded.
+// newEnvWithCircle returns a test environment with a circle that anna has created.
 func newEnvWithCircle(t *testing.T) *testEnv {
 	t.Helper()
 	w := newTestEnv(t)
@@ -173,7 +173,7 @@ func newEnvWithCircle(t *testing.T) *testEnv {
 	return w
 }
 
-// admitBox has a friend's box join, and returns its name in the roster.
+// admitBox admits another keeper's box and returns its ID.
 func (w *testEnv) admitBox(house, box, keeper string) ident.BoxID {
 	w.t.Helper()
 	key, err := ident.NewKey(nil)
@@ -199,7 +199,7 @@ func (w *testEnv) admitBox(house, box, keeper string) ident.BoxID {
 	return key.BoxID()
 }
 
-// wantErrorCode checks that an error has the words of a code.
+// wantErrorCode checks that [Explain] returns the given code for err.
 func (w *testEnv) wantErrorCode(what string, err error, code string) {
 	w.t.Helper()
 	if explanation, ok := Explain(err); !ok || explanation.Code != code {
@@ -207,5 +207,5 @@ func (w *testEnv) wantErrorCode(what string, err error, code string) {
 	}
 }
 
-// Barrier implements circle.Node: the state in memory is always current.
+// Barrier implements [Node]. The state in memory is always current.
 func (*fakeNode) Barrier(context.Context) error { return nil }

@@ -8,19 +8,22 @@ import (
 	"redhen/provision/roster"
 )
 
-// ErrExcluded says that this box has parted from its circle, or was called stolen: it decides nothing there.
+// ErrExcluded means that this box has split off from its circle or was declared stolen, so it
+// cannot change the circle state.
 var ErrExcluded = errors.New("this box is out of its circle")
 
-// LatestRoster is the roster with what other boxes have told of it, nil in no circle. A box that is out may never get more than that.
+// LatestRoster returns the roster including the changes that other boxes have reported, or nil if
+// this box is not in a circle. An excluded box may never receive those changes in any other way.
 func (c *Circle) LatestRoster() *roster.State { return c.latestRoster() }
 
-// IsExcluded reports whether this box has parted from its circle, or was called stolen.
+// IsExcluded reports whether this box has split off from its circle or was declared stolen.
 func (c *Circle) IsExcluded() bool {
 	me, _ := c.latestRoster().Box(c.cfg.Key.BoxID())
 	return me.Status.IsLockedOut()
 }
 
-// SplitCompanions returns the boxes that parted together with one; none where it did not part.
+// SplitCompanions returns the boxes that split off together with box. The result is empty if box
+// did not split off.
 func SplitCompanions(r *roster.State, box ident.BoxID) []roster.Box {
 	me, _ := r.Box(box)
 	return slices.DeleteFunc(r.Boxes(), func(b roster.Box) bool {

@@ -15,19 +15,21 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Explanation is a decision that was not taken, for a person: a code that never changes,
-// and what happened, whether anything is lost, and the one thing to do.
+// Explanation explains to a user why an operation failed. It has a stable code and a text that says
+// what happened, whether anything is lost, and what to do next.
 type Explanation struct {
 	Code string
-	// English is in English, for who types commands.
+	// English is the English text for the command line.
 	English string
 
-	// MessageKey is that of the text for pages, "said.KEY"; empty: the code. About fills it in.
+	// MessageKey selects the message "said.KEY" for web pages. If Key is empty, Code is used. Args
+	// holds the parameters of the message.
 	MessageKey string
 	Args       []any
 }
 
-// Translate returns the words for pages.
+// Translate returns the translated text for web pages, or the English text if there is no message
+// for it.
 func (s Explanation) Translate(w *i18n.Translator) string {
 	key := "said." + cmp.Or(s.MessageKey, s.Code)
 	if !w.HasMessage(key) {
@@ -38,8 +40,8 @@ func (s Explanation) Translate(w *i18n.Translator) string {
 
 const nothingChangedText = " Nothing was changed. "
 
-// Explain returns the words for an error of this package, false when it is none of
-// them. All doors use it, so that the same trouble has the same words everywhere.
+// Explain returns the explanation for an error of this package. It returns false for any other
+// error. All frontends use it, so that an error is described in the same way everywhere.
 func Explain(err error) (Explanation, bool) {
 	if r, ok := errors.AsType[*pair.RefusalError](err); ok {
 		code := pairingRefusalCode(r.Code)
@@ -77,6 +79,7 @@ func Explain(err error) (Explanation, bool) {
 	return Explanation{}, false
 }
 
+// errorText maps an error to its code, a description of what happened, and advice on what to do.
 type errorText struct {
 	err                   error
 	code, problem, advice string
@@ -144,6 +147,7 @@ func explainRejection(code circlestate.ResultCode) Explanation {
 	return Explanation{Code: string(code), English: w[0] + nothingChangedText + w[1], MessageKey: key}
 }
 
+// pairingRefusalCode returns the stable text code for a reason why an inviter refused a box.
 func pairingRefusalCode(c pair.RefusalCode) string {
 	names := map[pair.RefusalCode]string{
 		pair.CodeTicketUnknown: "unknown-ticket", pair.CodeTicketExpired: "expired", pair.CodeTicketUsed: "used", pair.CodeTicketRevoked: "revoked",

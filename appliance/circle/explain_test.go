@@ -15,8 +15,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// A person is told what happened, that nothing was changed, and one thing to do,
-// in words that need no knowledge.
+// Every explanation says what happened, that nothing was changed or lost, and what to do next. It
+// uses no technical terms.
 func TestExplain_CoversEveryError(t *testing.T) {
 	errs := []error{raftnode.ErrPartitioned, raftnode.ErrCommitTimeout, ErrPartialRename, circlestate.ErrMalformedCommand, &account.ThrottledError{Wait: 90 * time.Second}}
 	for _, row := range errorTexts() {
@@ -49,7 +49,7 @@ func TestExplain_CoversEveryError(t *testing.T) {
 		errs = append(errs, &pair.RefusalError{Code: c})
 	}
 	errs = append(errs, &TakeoverBlockedError{Box: "Mabel", House: "Mill Lane"}, &TakeoverBlockedError{Box: "Mabel", House: "Mill Lane", Ahead: true})
-	for _, err := range errs { // pages say it in a language, and name no commands
+	for _, err := range errs { // web pages show a translated text that mentions no commands
 		w, _ := Explain(err)
 		if key := "said." + cmp.Or(w.MessageKey, w.Code); !i18n.English().HasMessage(key) {
 			t.Errorf("%v: no text %q", err, key)

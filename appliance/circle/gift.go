@@ -19,27 +19,28 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// ErrNotUnclaimedGift says that this box was no gift, or has its keeper already.
+// ErrNotUnclaimedGift means that this box is not a gift, or that its recipient has already claimed
+// it.
 var ErrNotUnclaimedGift = errors.New("this box is no gift that waits for its keeper")
 
-// GiftOptions is a box to be made for somebody who only plugs it in.
+// GiftOptions describes a box that is prepared for a recipient who only has to plug it in.
 type GiftOptions struct {
-	Location       BoxLocation // where it will stand; both names new to the circle
-	RecipientLogin string      // login name of whom it is for; may be that of an account
-	Wifi           []seed.Wifi // networks of the house it goes to
-	PreApproved    bool        // let it in without asking again
+	Location       BoxLocation // both names must be new to the circle
+	RecipientLogin string      // login name of the recipient, who may already have an account
+	Wifi           []seed.Wifi // Wi-Fi networks of the recipient's house
+	PreApproved    bool        // admit the box without asking the giver again
 }
 
-// PreparedGift is a gift as it is handed on. The seed goes onto the card, the code onto
-// paper; neither is kept here.
+// PreparedGift is what the giver passes on. The seed is written to the SD card and the code is
+// printed on paper. This box stores neither of them.
 type PreparedGift struct {
 	Seed      seed.Seed
-	ClaimCode string // claims the box: 8 letters and digits with a hyphen
-	TicketID  string // ID of the ticket, to take it back
+	ClaimCode string // claims the box; 8 letters and digits with a hyphen
+	TicketID  string // identifies the ticket, so that it can be revoked
 	Expires   time.Time
 }
 
-// PrepareGift makes the seed of a box that joins by itself, and a ticket for it.
+// PrepareGift issues a ticket and creates the seed with which a new box joins the circle by itself.
 func (c *Circle) PrepareGift(g GiftOptions) (PreparedGift, error) {
 	g.RecipientLogin, g.Location = account.NormalizeLoginName(g.RecipientLogin), g.Location.normalized()
 	if err := account.CheckLoginName(g.RecipientLogin); err != nil {
@@ -62,7 +63,7 @@ func (c *Circle) PrepareGift(g GiftOptions) (PreparedGift, error) {
 	}, nil
 }
 
-// checkNamesAvailable refuses names that the circle would refuse when the gift is plugged in.
+// checkNamesAvailable rejects names that the circle would reject when the gift is plugged in.
 func checkNamesAvailable(r *roster.State, p BoxLocation) error {
 	for _, name := range []string{p.House, p.Box} {
 		if err := roster.ValidateName(name); err != nil {
@@ -78,8 +79,9 @@ func checkNamesAvailable(r *roster.State, p BoxLocation) error {
 	return nil
 }
 
-// giftRoutes lists where this box is, and who relays to it, beside what the ticket says:
-// first the members that relay now, then the others, who may in a month.
+// giftRoutes lists addresses, beyond those in the ticket, through which a gift can reach this box.
+// It lists the members that currently relay to this box, then this box itself, and then the other
+// members, which may be relaying a month later.
 func (c *Circle) giftRoutes(t ticket.Ticket) (list []seed.Route) {
 	self := c.cfg.Key.BoxID()
 	add := func(box ident.BoxID, addrs []netip.AddrPort) {
@@ -105,8 +107,8 @@ func (c *Circle) giftRoutes(t ticket.Ticket) (list []seed.Route) {
 	return list
 }
 
-// JoinGift brings this box into the circle that a seed names, kept by the giver for
-// now. Otherwise it is as Join.
+// JoinGift joins the circle that a seed names. The giver is the keeper of this box until the
+// recipient claims it. In all other respects JoinGift is like [Circle.Join].
 func (c *Circle) JoinGift(ctx context.Context, s seed.Seed, progress func(pair.JoinProgress)) error {
 	if c.hasEverJoined() {
 		return &pair.RefusalError{Code: pair.CodeAlreadyInCircle}
@@ -138,15 +140,15 @@ func (c *Circle) JoinGift(ctx context.Context, s seed.Seed, progress func(pair.J
 	return nil
 }
 
-// IsUnclaimedGift reports whether this box is a gift that waits for its keeper.
+// IsUnclaimedGift reports whether this box is a gift that its recipient has not claimed yet.
 func (c *Circle) IsUnclaimedGift() bool {
 	me, ok := c.Roster().Box(c.cfg.Key.BoxID())
 	return ok && me.Gift && me.Status == roster.StatusActive
 }
 
-// ClaimGift makes a person the keeper of this box, which was a gift: somebody new to the
-// circle, or somebody with an account, whose password it must be. Who may do so is for
-// the caller to know.
+// ClaimGift makes a user the keeper of this box, which must be an unclaimed gift. The user is
+// either new to the circle or has an account, in which case the password must be that account's.
+// The caller must check that the user is allowed to claim the box.
 func (c *Circle) ClaimGift(ctx context.Context, p UserDetails) error {
 	c.joinMu.Lock()
 	defer c.joinMu.Unlock()
@@ -166,9 +168,10 @@ func (c *Circle) ClaimGift(ctx context.Context, p UserDetails) error {
 	return err
 }
 
-// ensureKeeperAccount finds or makes the account of somebody who will keep a box. When it is
-// broken off the account is there, and the same password leads on. The giver made the name
-// up, so it means whomever it lets in.
+// ensureKeeperAccount finds or creates the account of a user who is about to become a keeper, and
+// returns it with its keeper key. If the claim is interrupted afterwards, the account exists and a
+// retry with the same password succeeds. The giver made up the login name, so it refers to any
+// account that can log in with that name.
 func (c *Circle) ensureKeeperAccount(ctx context.Context, p UserDetails) (acc circlestate.Account, key ident.Key, err error) {
 	if acc, err = c.Account(p.Login); err == nil {
 		if acc, key, err = c.ensureKeeperKey(ctx, acc, p.Password); errors.Is(err, account.ErrWrongCredentials) {
@@ -195,8 +198,8 @@ func (c *Circle) ensureKeeperAccount(ctx context.Context, p UserDetails) (acc ci
 	return acc, key, err
 }
 
-// ensureKeeperKey opens the keeper's key of an account by its password, and gives it one when
-// it has none.
+// ensureKeeperKey decrypts the keeper key of an account with its password. It creates a key if the
+// account has none.
 func (c *Circle) ensureKeeperKey(ctx context.Context, acc circlestate.Account, password string) (circlestate.Account, ident.Key, error) {
 	key, err := c.cfg.Accounts.UnlockKeeperKey(ctx, acc.ID, password)
 	if !errors.Is(err, account.ErrNoKeeperKey) {

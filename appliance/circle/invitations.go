@@ -9,11 +9,11 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// MaxUsers is how many accounts and open invitations a circle has at most: it is
-// made for friends, and everybody's files are at everybody's house.
+// MaxUsers is the maximum number of accounts and open invitations in a circle. A circle is meant
+// for friends, because everybody's files are stored in everybody's house.
 const MaxUsers = 100
 
-// Invitations lists those that hold, the one that ends first first.
+// Invitations lists the invitations that have not expired, the earliest expiry first.
 func (c *Circle) Invitations() (list []circlestate.Invite, err error) {
 	now := c.cfg.Now().UnixMilli()
 	err = c.readState(func(v circlestate.View) error {
@@ -28,10 +28,10 @@ func (c *Circle) Invitations() (list []circlestate.Invite, err error) {
 	return list, err
 }
 
-// Partitioned reports whether this box cannot reach enough others to hear what is new.
+// Partitioned reports whether this box reaches too few other boxes to receive updates.
 func (c *Circle) Partitioned() bool { return c.cfg.Node.Partitioned() }
 
-// checkUserLimit returns a refusal when the circle is full.
+// checkUserLimit returns a [*RefusedError] if the circle has no room for another user.
 func (c *Circle) checkUserLimit() error {
 	accounts, err := c.Accounts()
 	if err != nil {
@@ -47,17 +47,19 @@ func (c *Circle) checkUserLimit() error {
 	return nil
 }
 
-// RevokeInvitation takes an invitation back.
+// RevokeInvitation revokes an invitation.
 func (c *Circle) RevokeInvitation(ctx context.Context, hash [32]byte, by ident.AccountID) error {
 	expired := circlestate.Invite{Hash: hash, InvitedBy: by, Expires: 1}
 	_, err := c.propose(ctx, circlestate.Command{Invite: &expired})
 	return err
 }
 
-// ResetPasswordWithCode sets the password of somebody who forgot theirs, by the code that a keeper
-// who knows them had made (see account.OneTimeCode), and returns who it was. Everybody reads in the
-// diary that it happened. Whoever keeps a box loses their word with the old password, until
-// they have asked for it at their box; see RequestRekey.
+// ResetPasswordWithCode sets a new password for a user who forgot theirs, and returns the account.
+// The code was issued by a keeper who knows the user; see [account.OneTimeCode]. The reset is
+// recorded in the event log, which all users can read.
+//
+// A keeper's key is lost with the old password. The keeper cannot sign until they request a new key
+// at their own box; see [Circle.RequestRekey].
 func (c *Circle) ResetPasswordWithCode(ctx context.Context, code, password string) (circlestate.Account, error) {
 	put, resetCode, err := c.cfg.Accounts.ResetPasswordByCode(ctx, code, password)
 	if err != nil {

@@ -17,7 +17,7 @@ func TestInvitation_CanBeRevoked(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.now = time.UnixMilli(0) // the node's time is its index
+	w.now = time.UnixMilli(0) // the fake node uses the log index as its time
 	inv, err := w.InviteAccount(ctx, anna.ID, "", "Clara")
 	if err != nil {
 		t.Fatal(err)
@@ -37,7 +37,8 @@ func TestInvitation_CanBeRevoked(t *testing.T) {
 	}
 }
 
-// TestInviteAccount_EnforcesUserLimit: there is an end to inviting.
+// TestInviteAccount_EnforcesUserLimit checks that the number of accounts and invitations is
+// limited.
 func TestInviteAccount_EnforcesUserLimit(t *testing.T) {
 	w := newEnvWithCircle(t)
 	anna, err := w.Account("anna")

@@ -18,25 +18,26 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// The reasons of a JoinError.
+// The values of [JoinError.Reason].
 const (
-	ReasonHouseExists = "house-there" // a house of that name has a box already
-	ReasonNoSuchHouse = "no-house"    // the box is said to stand with another one, but there is no such house
-	ReasonLoginExists = "login-there" // an account of that login exists, and has another password
-	ReasonNoKeeperKey = "login-bare"  // an account of that login exists, but nothing to sign with
+	ReasonHouseExists = "house-there" // a house of that name already has a box
+	ReasonNoSuchHouse = "no-house"    // the box should be added to an existing house, but no house has that name
+	ReasonLoginExists = "login-there" // an account with that login exists and has another password
+	ReasonNoKeeperKey = "login-bare"  // an account with that login exists but has no keeper key
 )
 
-// JoinError says that a box cannot join as it was told to, before anybody was asked.
+// JoinError means that a box cannot join with the details that the user entered. It is returned
+// before any keeper is asked for approval.
 type JoinError struct {
 	Reason string
-	Name   string          // of the house, or the login
-	Guide  pair.CircleInfo // how it is in the circle
+	Name   string          // the house name or the login name
+	Guide  pair.CircleInfo // the existing houses and keepers of the circle
 }
 
-// Error names the reason.
+// Error returns a message that contains the reason.
 func (e *JoinError) Error() string { return fmt.Sprintf("join: %s: %q", e.Reason, e.Name) }
 
-// explanation is what a person reads.
+// explanation returns the explanation that is shown to the user.
 func (e *JoinError) explanation() Explanation {
 	explain := func(problem, advice string) Explanation {
 		return Explanation{Code: e.Reason, English: problem + nothingChangedText + advice, MessageKey: "join." + e.Reason, Args: []any{"name", e.Name, "houses", englishList(e.houseNames())}}
@@ -63,7 +64,7 @@ func (e *JoinError) houseNames() (names []string) {
 	return names
 }
 
-// englishList is "Mill Lane, Oak Street and Elm Road".
+// englishList joins names into an English list such as "Mill Lane, Oak Street and Elm Road".
 func englishList(names []string) string {
 	if n := len(names) - 1; n > 0 {
 		return strings.Join(names[:n], ", ") + " and " + names[n]
@@ -71,7 +72,8 @@ func englishList(names []string) string {
 	return strings.Join(names, "")
 }
 
-// describeCircle is what a joiner that has proved its ticket is told; for pair.
+// describeCircle describes the circle to a joining box that has proved that it holds a ticket.
+// Package pair calls it.
 func (c *Circle) describeCircle(login string) (g pair.CircleInfo) {
 	err := c.readState(func(v circlestate.View) error {
 		r := v.Roster()
@@ -98,8 +100,9 @@ func (c *Circle) describeCircle(login string) (g pair.CircleInfo) {
 	return g
 }
 
-// lookupName is the name for which a joiner asks the circle. One that was made up has capitals, as
-// names of people do; boxes of the first release take it for the login name all the same.
+// lookupName returns the name that a joining box asks the circle to look up. A generated login is
+// capitalized like a personal name, which marks it as generated. Boxes of the first release still
+// treat it as a login name.
 func (p UserDetails) lookupName() string {
 	login := account.NormalizeLoginName(p.Login)
 	if p.LoginGenerated {
@@ -108,8 +111,9 @@ func (p UserDetails) lookupName() string {
 	return login
 }
 
-// findJoinerAccount finds the account that a joiner asks for. A login name means that account alone; the name
-// of a person means the one into which it leads, and from which a new account would take it away.
+// findJoinerAccount finds the account that a joining box asks about. A login name matches only the
+// account with that login. A personal name matches the account that it logs in to, because a new
+// account of that name would take the name away from that account.
 func findJoinerAccount(v circlestate.View, name string) (circlestate.Account, bool) {
 	if name == account.NormalizeLoginName(name) {
 		return v.AccountByName(name)
@@ -117,23 +121,24 @@ func findJoinerAccount(v circlestate.View, name string) (circlestate.Account, bo
 	return account.FindByName(v, name)
 }
 
-// applicationBuilder fits what a person typed to the circle that the ticket leads to.
+// applicationBuilder adapts the details that a user entered to the circle that issued the ticket.
 type applicationBuilder struct {
 	c          *Circle
 	location   BoxLocation
 	keeper     UserDetails
-	newAccount *circlestate.Account // made once, when the login is new there
+	newAccount *circlestate.Account // created once, if the login is new to that circle
 }
 
-// complete completes the application; for pair.Join. An account that the circle has is
-// used when its password was typed; no other is made under that login.
+// complete completes the application. [pair.Join] calls it. If the circle already has an account
+// with that login, the user must have entered its password and the account is reused. A second
+// account with the same login is never created.
 func (a *applicationBuilder) complete(ctx context.Context, g pair.CircleInfo, app pair.Application) (pair.Application, ident.Key, error) {
-	if !g.AlreadyAdmitted { // else it is what stands there
+	if !g.AlreadyAdmitted { // a box that was already admitted is in its house already
 		if err := a.assignHouse(g, &app); err != nil {
 			return app, ident.Key{}, err
 		}
 	}
-	if g.Account == nil || a.newAccount != nil && a.newAccount.ID == g.Account.ID { // or let in a moment ago
+	if g.Account == nil || a.newAccount != nil && a.newAccount.ID == g.Account.ID { // the second case: the new account was admitted a moment ago
 		return a.attachNewAccount(ctx, app)
 	}
 	login := account.NormalizeLoginName(app.KeeperName)
@@ -151,7 +156,8 @@ func (a *applicationBuilder) complete(ctx context.Context, g pair.CircleInfo, ap
 	return app, key, nil
 }
 
-// assignHouse puts the box into the house that is meant.
+// assignHouse checks the house name and, for an existing house, enters that house in the
+// application.
 func (a *applicationBuilder) assignHouse(g pair.CircleInfo, app *pair.Application) error {
 	i := slices.IndexFunc(g.Houses, func(h pair.House) bool { return strings.EqualFold(h.Name, a.location.House) })
 	if i < 0 && a.location.ExistingHouse {
@@ -168,7 +174,8 @@ func (a *applicationBuilder) assignHouse(g pair.CircleInfo, app *pair.Applicatio
 	return nil
 }
 
-// attachNewAccount makes the keeper's account, to be added to the circle.
+// attachNewAccount creates the keeper's account and attaches it to the application, to be added to
+// the circle.
 func (a *applicationBuilder) attachNewAccount(ctx context.Context, app pair.Application) (pair.Application, ident.Key, error) {
 	app.KeeperName = account.NormalizeLoginName(app.KeeperName)
 	if a.newAccount == nil {

@@ -20,7 +20,7 @@ func TestDescribeCircle_ListsHousesKeepersAndAccount(t *testing.T) {
 	if len(g.Houses) != 2 || !slices.Equal(g.KeeperLogins, []string{"anna", "ben"}) || g.Account != nil {
 		t.Errorf("guide %+v", g)
 	}
-	for _, login := range []string{" Anna", "mia"} { // with a box and without
+	for _, login := range []string{" Anna", "mia"} { // a user with a box and a user without one
 		g := w.describeCircle(login)
 		if g.Account == nil {
 			t.Fatalf("%s is not known", login)
@@ -35,7 +35,7 @@ func TestDescribeCircle_ListsHousesKeepersAndAccount(t *testing.T) {
 	}
 }
 
-// What was typed fits the circle, or a person is told why not.
+// The details that a user entered are either adapted to the circle or rejected with an explanation.
 func TestApplicationBuilder_AdaptsToCircle(t *testing.T) {
 	w := newEnvWithCircle(t)
 	g := w.describeCircle("anna")
@@ -79,8 +79,8 @@ func TestApplicationBuilder_AdaptsToCircle(t *testing.T) {
 	}
 }
 
-// A broken connection begins anew with the same account, also when the circle let it
-// in meanwhile.
+// A retry after a broken connection uses the same account, even if the circle has admitted that
+// account in the meantime.
 func TestApplicationBuilder_CreatesAccountOnce(t *testing.T) {
 	w := newTestEnv(t)
 	builder := applicationBuilder{c: w.Circle, location: BoxLocation{House: "Oak Street"}, keeper: testUser("ben")}
@@ -95,8 +95,8 @@ func TestApplicationBuilder_CreatesAccountOnce(t *testing.T) {
 	}
 }
 
-// Whoever comes with a new box, and calls themselves as they do when they log in, has their account
-// and their files. Nobody else takes that name from them without choosing it.
+// A user who joins with a new box, under a name that they can log in with, gets their existing
+// account and files. Another user takes that name only by choosing it explicitly as a login.
 func TestJoin_MatchesAccountByPersonalName(t *testing.T) {
 	w := newEnvWithCircle(t)
 	old, err := w.AddAccount(t.Context(), "", UserDetails{Login: "jurgen.gross", FullName: "Jürgen Groß", Password: passwordFor("old")})

@@ -10,11 +10,12 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// proposePassword has the circle take a new password. For a keeper who has lost their key it puts a
-// new one aside, with who may know the password (see directory.ResetKeeperPassword). Where that cannot
-// be told there is no such key: the password has to be set again at their own box.
+// proposePassword proposes a new password. For a keeper who has lost their key, it also stores a
+// pending key and records the helper who may know the password; see
+// [circlestate.ResetKeeperPassword]. If the helper cannot be determined, no pending key is stored
+// and the keeper has to set the password again at their own box.
 func (c *Circle) proposePassword(ctx context.Context, put circlestate.PutAccount, password string, helper ident.AccountID) (err error) {
-	if len(put.Account.SealedKey) == 0 && c.formatLevel() >= 2 { // who keeps no box has got a key already
+	if len(put.Account.SealedKey) == 0 && c.formatLevel() >= 2 { // a user who keeps no box has been given a new key already
 		reset := circlestate.ResetKeeperPassword{Account: put.Account.ID, IfVersion: put.IfVersion, Password: put.Account.Password, Helper: helper}
 		if reset.Key, reset.SealedKey, err = c.cfg.Hasher.NewKeeperKey(ctx, password); err != nil {
 			return err
@@ -28,8 +29,9 @@ func (c *Circle) proposePassword(ctx context.Context, put circlestate.PutAccount
 	return err
 }
 
-// requestRekeyAfterReset asks for the word of this box's keeper, whose password was set here a moment ago. The
-// password holds whatever comes of it, and the pages offer to ask again.
+// requestRekeyAfterReset requests a new keeper key for the keeper of this box, whose password has
+// just been reset on it. The new password is valid even if the request fails, and the web interface
+// offers to repeat the request.
 func (c *Circle) requestRekeyAfterReset(ctx context.Context, id ident.AccountID, password string) {
 	next, err := c.pendingKeeperKey(id)
 	if err != nil || next.Helper != "" {
@@ -44,6 +46,8 @@ func (c *Circle) requestRekeyAfterReset(ctx context.Context, id ident.AccountID,
 	}
 }
 
+// pendingKeeperKey returns the key that is waiting to become a keeper's key, or
+// [account.ErrNoKeeperKey] if there is none.
 func (c *Circle) pendingKeeperKey(id ident.AccountID) (next circlestate.PendingKeeperKey, err error) {
 	err = c.readState(func(v circlestate.View) error {
 		var pending bool
@@ -55,8 +59,9 @@ func (c *Circle) pendingKeeperKey(id ident.AccountID) (next circlestate.PendingK
 	return next, err
 }
 
-// RequestRekey has this box and the key that waits for its keeper sign that it is to count, and
-// returns how many keepers must confirm that. That somebody is at the box is for the caller to know.
+// RequestRekey submits a petition, signed by this box and by its keeper's pending key, to make that
+// key the keeper key. It returns how many keepers must confirm the petition. The caller must check
+// that the user is physically at the box.
 func (c *Circle) RequestRekey(ctx context.Context, id ident.AccountID, key ident.Key) (remaining int, err error) {
 	next, err := c.pendingKeeperKey(id)
 	if err != nil {
@@ -72,7 +77,8 @@ func (c *Circle) RequestRekey(ctx context.Context, id ident.AccountID, key ident
 	}, key, c.cfg.Key), key)
 }
 
-// SignPetition submits a change that key has signed, and returns how many more signatures are needed.
+// SignPetition submits a roster change that key has signed, and returns how many more signatures
+// are needed.
 func (c *Circle) SignPetition(ctx context.Context, change roster.Change, key ident.Key) (remaining int, err error) {
 	out, err := c.submitSignature(ctx, change, key)
 	return out.MissingSignatures, err
@@ -82,7 +88,7 @@ func (c *Circle) submitSignature(ctx context.Context, change roster.Change, key 
 	return circlestate.SubmitPetition(change, key, c.readState, func(cmd circlestate.Command) (circlestate.Outcome, error) { return c.propose(ctx, cmd) })
 }
 
-// CancelPetition has somebody end a petition in which they have a part.
+// CancelPetition cancels a petition on behalf of a user who is involved in it.
 func (c *Circle) CancelPetition(ctx context.Context, id [32]byte, by ident.AccountID) error {
 	_, err := c.propose(ctx, circlestate.Command{DropPetition: &circlestate.DropPetition{ID: id, Account: by}})
 	return err

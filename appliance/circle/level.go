@@ -7,17 +7,19 @@ import (
 	"redhen/provision/pair"
 )
 
-// Program is what joining and inviting need of the redhen that runs. The zero value reads
-// level 1, and neither takes releases nor hands them on.
+// Program is what joining and inviting need to know about the running redhen release. The zero
+// value reads format level 1 and neither receives nor sends releases.
 type Program struct {
-	// SupportedLevel returns its level of formats, once it is sure to stay.
+	// SupportedLevel returns the format level that the release reads, once it is certain that the
+	// release stays installed.
 	SupportedLevel func(context.Context) (uint64, error)
-	// ReceiveRelease and Give are the two ends at which a gift gets the release of its giver.
+	// ReceiveRelease and SendRelease are the two ends of the stream over which a gift downloads the
+	// release of its giver.
 	ReceiveRelease func(context.Context, p2p.Stream) error
 	SendRelease    func(p2p.Stream) error
 }
 
-// joinWithLevel asks to be let in, with the level that this box reads.
+// joinWithLevel asks to be admitted and reports the format level that this box reads.
 func (c *Circle) joinWithLevel(ctx context.Context, j pair.Joiner) (w pair.Welcome, err error) {
 	if supportedLevel := c.cfg.Program.SupportedLevel; supportedLevel != nil {
 		if j.FormatLevel, err = supportedLevel(ctx); err != nil {
@@ -27,8 +29,8 @@ func (c *Circle) joinWithLevel(ctx context.Context, j pair.Joiner) (w pair.Welco
 	return pair.Join(ctx, j)
 }
 
-// formatLevel is that of the circle, as far as this box knows.
+// formatLevel returns the format level of the circle, as far as this box knows it.
 func (c *Circle) formatLevel() uint64 {
-	agreed, _, _ := c.FormatLevels() // where it is not known, the circle refuses who is too old
+	agreed, _, _ := c.FormatLevels() // if the level is unknown, the circle still rejects a box that is too old
 	return max(agreed, 1)
 }

@@ -7,20 +7,23 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// ErrWrongConfirmation says that the name that was typed is not that of the house.
+// ErrWrongConfirmation means that the name that the user typed as confirmation is not the name of
+// the house.
 var ErrWrongConfirmation = fmt.Errorf("not the name of the house")
 
-// LossPreview is a box that somebody wants to declare gone.
+// LossPreview describes a box that a keeper wants to declare lost, and the signatures that this
+// takes.
 type LossPreview struct {
 	Box              roster.Box
 	House            string
-	SignaturesNeeded int // keepers who must say so
-	// Signers are those who could.
+	SignaturesNeeded int // number of keepers who must sign
+	// Signers are the keepers who are entitled to sign.
 	Signers Signers
 }
 
-// PreviewLoss finds a box that may be declared gone or, when stolen, as stolen, which it may be
-// when it has left, too; ErrNoBox when there is none of the name.
+// PreviewLoss looks up a box that can be declared lost or, if stolen is true, stolen. A box that
+// has already left the circle can still be declared stolen. The error is [ErrNoBox] if no such box
+// has that name.
 func (c *Circle) PreviewLoss(box string, stolen bool) (l LossPreview, err error) {
 	kind := roster.KindDeclareLost
 	if stolen {

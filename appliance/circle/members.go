@@ -16,19 +16,20 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// A file remembers who the members were, for the day on which the directory
-// here cannot be read: the box must then find the others to fetch it again. It
-// decides nothing else; the roster is the only allow-list once it is read.
+// The member list is saved in a state file in case the local circle state becomes unreadable. The
+// box must then find the other boxes to fetch the state again. The file has no other effect: once
+// the roster has been read, it is the only allow-list.
 
-const maxMembersFileSize = 64 << 10 // bytes of it
+const maxMembersFileSize = 64 << 10 // bytes
 
+// savedMember is one entry of the saved member list.
 type savedMember struct {
 	Box  ident.BoxID `cbor:"1,keyasint"`
 	Name string      `cbor:"2,keyasint,omitempty"`
 }
 
-// LoadSavedMembers returns the members that the box in a state directory had last, none
-// when it never had any.
+// LoadSavedMembers returns the member list that was last saved in a state directory. The list is
+// empty if the box has never had members.
 func LoadSavedMembers(dir string) ([]p2p.Member, error) {
 	b, err := atomicfile.ReadWithBackup(filepath.Join(dir, statedir.MembersFile), maxMembersFileSize)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -58,7 +59,7 @@ func (c *Circle) saveMembers(members []p2p.Member) error {
 	return atomicfile.WriteWithBackup(filepath.Join(c.cfg.Dir, statedir.MembersFile), wire.MustMarshal(list))
 }
 
-// FollowMembers keeps the host's members those of the roster, until ctx ends.
+// FollowMembers keeps the host's member list in sync with the roster until ctx is done.
 func (c *Circle) FollowMembers(ctx context.Context) error {
 	last, err := LoadSavedMembers(c.cfg.Dir)
 	if err != nil {
@@ -67,7 +68,7 @@ func (c *Circle) FollowMembers(ctx context.Context) error {
 	if len(last) == 0 && c.IsStateMissing() {
 		last = c.cfg.FallbackMembers
 	}
-	if len(last) > 0 { // without any the host would forget where everybody is
+	if len(last) > 0 { // an empty list would make the host forget all addresses
 		if err := c.cfg.Host.SetMembers(last); err != nil {
 			return fmt.Errorf("members: %w", err)
 		}
@@ -86,15 +87,15 @@ func (c *Circle) FollowMembers(ctx context.Context) error {
 	}
 }
 
-// Admit has the circle take the signed admission of a box that reads a level of formats.
-// Errors: ErrNoQuorum, *RefusedError.
+// Admit proposes the signed admission of a box that reads the given format level. The errors
+// include [ErrNoQuorum] and [*RefusedError].
 func (c *Circle) Admit(ctx context.Context, change roster.Change, level uint64) error {
 	_, err := c.propose(ctx, circlestate.Command{AdmitBox: &circlestate.AdmitBox{Change: change, SupportedLevel: level}})
 	return err
 }
 
-// SetPendingRoster tells of a roster that was verified and that the directory here will have
-// soon: its members are met until then.
+// SetPendingRoster announces a verified roster that the local circle state will soon catch up with.
+// Until then, the host connects to the members of that roster.
 func (c *Circle) SetPendingRoster(r *roster.State) {
 	c.pendingRoster.Store(r)
 	select {
@@ -103,7 +104,8 @@ func (c *Circle) SetPendingRoster(r *roster.State) {
 	}
 }
 
-// latestRoster is the roster that is known here, which the directory may not have yet; nil in no circle.
+// latestRoster returns the newest roster that this box knows, which the local circle state may not
+// have yet. It returns nil if the box is not in a circle.
 func (c *Circle) latestRoster() *roster.State {
 	r := c.Roster()
 	if pending := c.pendingRoster.Load(); r != nil && pending != nil && !r.HasFormerCircle(pending.Circle()) && (pending.Len() > r.Len() || roster.Compare(pending, r) == roster.ChainForked) {
@@ -112,6 +114,8 @@ func (c *Circle) latestRoster() *roster.State {
 	return r
 }
 
+// updateHostMembers passes the members and former members of the newest roster to the host, and
+// saves the member list if the roster has changed.
 func (c *Circle) updateHostMembers() error {
 	r := c.latestRoster()
 	if r == nil {
@@ -122,7 +126,7 @@ func (c *Circle) updateHostMembers() error {
 		return err
 	}
 	var members []p2p.Member
-	for _, b := range append(r.Members(), SplitCompanions(r, c.cfg.Key.BoxID())...) { // with these it may go on
+	for _, b := range append(r.Members(), SplitCompanions(r, c.cfg.Key.BoxID())...) { // this box may form a new circle with the boxes that split off with it
 		members = append(members, p2p.Member{Box: b.ID, Name: b.Name})
 	}
 	if err := c.cfg.Host.SetMembers(members); err != nil {
@@ -130,7 +134,7 @@ func (c *Circle) updateHostMembers() error {
 	}
 	if head := r.Head(); head != c.savedRosterHead {
 		if err := c.saveMembers(members); err != nil {
-			c.log.Warn("remember members", "err", err) // a full disk: it serves only a worse day
+			c.log.Warn("remember members", "err", err) // the disk may be full; the list is needed only for recovery
 			return nil
 		}
 		c.savedRosterHead = head
@@ -138,8 +142,9 @@ func (c *Circle) updateHostMembers() error {
 	return nil
 }
 
-// formerMembers returns the boxes that may ask how it stands with them: first those that were
-// given up, which may come home; then those that left or parted, which may not have heard yet that they did.
+// formerMembers returns the former members that may connect to ask for their status. The boxes that
+// were declared lost come first, because they may rejoin. The boxes that retired or split off
+// follow, because they may not have learned that yet.
 func formerMembers(r *roster.State) (boxes []ident.BoxID) {
 	for _, status := range []roster.Status{roster.StatusLost, roster.StatusRetired, roster.StatusSplitOff} {
 		for _, b := range r.Boxes() {

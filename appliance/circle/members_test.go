@@ -7,8 +7,8 @@ import (
 	"redhen/provision/ident"
 )
 
-// A box that was given up may connect, to come home; one that was stolen may not. The host is
-// told by departed who is who, and lets nobody in who is not in it.
+// A box that was declared lost may connect in order to rejoin, but a stolen box may not. The host
+// admits only the former members that formerMembers returns.
 func TestFormerMembers_ExcludesStolenBoxes(t *testing.T) {
 	w, ctx := newEnvWithCircle(t), t.Context()
 	oak := w.admitBox("Oak Street", "oak", "ben")

@@ -17,10 +17,10 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Host is what pairing needs of the box's host beside pair itself.
+// Host is the box's network host, which pairing needs in addition to package pair.
 type Host = *p2p.Host
 
-// openInviter lets this box invite others.
+// openInviter creates the inviter with which this box invites other boxes.
 func (c *Circle) openInviter() (err error) {
 	c.inviter, err = pair.NewInviter(pair.Config{
 		Host: c.cfg.Host, Key: c.cfg.Key, Dir: c.cfg.Dir, Roster: c.Roster, Admit: c.admitBoxForPairing, CircleInfo: c.describeCircle, Logger: c.log,
@@ -29,19 +29,19 @@ func (c *Circle) openInviter() (err error) {
 	return err
 }
 
-// Roster returns who belongs to the circle, nil when this box is in none.
+// Roster returns the roster of the circle, or nil if this box is not in a circle.
 func (c *Circle) Roster() (r *roster.State) {
-	_ = c.cfg.Node.ViewCircleState(func(v circlestate.View) error { // without a circle there is none
+	_ = c.cfg.Node.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no roster
 		r = v.Roster()
 		return nil
 	})
 	return r
 }
 
-// EncodedRosterChain returns the circle's signed changes, encoded, nil in no circle: what a rented
-// relay is shown.
+// EncodedRosterChain returns the encoded signed changes of the roster, or nil if this box is not in
+// a circle. The box presents them to a rented relay.
 func (c *Circle) EncodedRosterChain() (raw [][]byte) {
-	_ = c.readState(func(v circlestate.View) error { // without a circle there is none
+	_ = c.readState(func(v circlestate.View) error { // a box without a circle has no roster
 		for _, change := range v.RosterChanges(0, roster.MaxChanges) {
 			raw = append(raw, roster.Encode(change))
 		}
@@ -50,12 +50,12 @@ func (c *Circle) EncodedRosterChain() (raw [][]byte) {
 	return raw
 }
 
-// InviteBox makes a ticket for one box; zero ttl is ten minutes.
+// InviteBox issues a ticket for one box. A zero ttl means ten minutes.
 func (c *Circle) InviteBox(ttl time.Duration) (ticket.Ticket, error) {
 	return c.IssueTicket(pair.TicketOptions{TTL: ttl})
 }
 
-// IssueTicket makes a ticket for one box, on terms.
+// IssueTicket issues a ticket for one box on the given terms.
 func (c *Circle) IssueTicket(terms pair.TicketOptions) (ticket.Ticket, error) {
 	if !c.IsClaimed() {
 		return ticket.Ticket{}, ErrNoCircle
@@ -63,15 +63,17 @@ func (c *Circle) IssueTicket(terms pair.TicketOptions) (ticket.Ticket, error) {
 	return c.inviter.Issue(terms)
 }
 
-// Inviter is where tickets and waiting boxes are listed, approved and refused.
+// Inviter returns the inviter, which lists tickets and waiting boxes and approves or rejects those
+// boxes.
 func (c *Circle) Inviter() *pair.Inviter { return c.inviter }
 
-// stateArrivalTimeout is how long Join waits for the directory after it was let in.
+// stateArrivalTimeout is how long [Circle.Join] waits for the circle state after this box was
+// admitted.
 const stateArrivalTimeout = 30 * time.Second
 
-// Join brings this box into the circle of whoever made the ticket. It returns
-// when the directory is here, or at least on its way. Nothing is changed when it
-// fails, and the log says once why it did.
+// Join joins the circle of the box that issued the ticket. It returns when the circle state has
+// arrived or is at least on its way. If Join fails, nothing has changed and the reason is logged
+// once.
 func (c *Circle) Join(ctx context.Context, ticketText string, place BoxLocation, keeper UserDetails, progress func(pair.JoinProgress)) error {
 	w, err := c.requestAdmission(ctx, ticketText, place, keeper, progress)
 	if err == nil {
@@ -85,7 +87,7 @@ func (c *Circle) Join(ctx context.Context, ticketText string, place BoxLocation,
 	return nil
 }
 
-// requestAdmission has the inviter let this box in.
+// requestAdmission asks the inviter to admit this box.
 func (c *Circle) requestAdmission(ctx context.Context, ticketText string, place BoxLocation, keeper UserDetails, progress func(pair.JoinProgress)) (w pair.Welcome, err error) {
 	if c.hasEverJoined() {
 		return w, &pair.RefusalError{Code: pair.CodeAlreadyInCircle}
@@ -106,7 +108,7 @@ func (c *Circle) requestAdmission(ctx context.Context, ticketText string, place 
 	})
 }
 
-// startAsMember begins to take part in the circle that a welcome describes.
+// startAsMember starts this box as a member of the circle that the welcome message describes.
 func (c *Circle) startAsMember(ctx context.Context, w pair.Welcome) error {
 	r, err := roster.Replay(w.Roster)
 	if err != nil {
@@ -125,13 +127,13 @@ func (c *Circle) startAsMember(ctx context.Context, w pair.Welcome) error {
 	c.joinMu.Lock()
 	defer c.joinMu.Unlock()
 	if c.hasEverJoined() {
-		return &pair.RefusalError{Code: pair.CodeAlreadyInCircle} // somebody began one here meanwhile
+		return &pair.RefusalError{Code: pair.CodeAlreadyInCircle} // a circle was created on this box in the meantime
 	}
 	if err := c.cfg.Host.SetMembers(members); err != nil {
 		return err
 	}
 	if err := c.saveMembers(members); err != nil {
-		return err // a restart would not find the others
+		return err // without the list, the box would not find the others after a restart
 	}
 	if err := c.cfg.Node.Join(ctx, w.ReplicaID, boxes); err != nil {
 		return err
@@ -140,8 +142,8 @@ func (c *Circle) startAsMember(ctx context.Context, w pair.Welcome) error {
 	return nil
 }
 
-// waitForCircleState waits until the directory is here, or for so long that a person would
-// rather be told.
+// waitForCircleState waits until the circle state has arrived, but no longer than a user would want
+// to wait for a response.
 func (c *Circle) waitForCircleState(ctx context.Context) {
 	timeout := time.NewTimer(stateArrivalTimeout)
 	defer timeout.Stop()
@@ -160,7 +162,8 @@ func (c *Circle) waitForCircleState(ctx context.Context) {
 	}
 }
 
-// admitBoxForPairing has the circle let a box in; for pair.
+// admitBoxForPairing proposes the admission of a box and returns its welcome message. Package pair
+// calls it.
 func (c *Circle) admitBoxForPairing(ctx context.Context, app pair.Application, change roster.Change) (pair.Welcome, error) {
 	body, err := change.AdmitBody()
 	if err != nil {
@@ -177,9 +180,9 @@ func (c *Circle) admitBoxForPairing(ctx context.Context, app pair.Application, c
 	return c.buildWelcome(body.Box)
 }
 
-// reassignReplicaIDs gives every replica of a box a new number. A box that asks again for
-// what it was told may have lost its disk, and with it the votes that it gave under
-// the old numbers.
+// reassignReplicaIDs gives every replica of a box a new replica ID. A box that asks for its welcome
+// message again may have lost its disk, and with it the record of the votes that it cast under the
+// old IDs.
 func (c *Circle) reassignReplicaIDs(ctx context.Context, box ident.BoxID) error {
 	var changes []circlestate.SetPlacement
 	err := c.readState(func(v circlestate.View) error {
@@ -228,8 +231,8 @@ func (c *Circle) admitNewBox(ctx context.Context, app pair.Application, change r
 	return &RefusedError{out.Code}
 }
 
-// admitCommand is what the circle is to decide: with an account and its space, unless
-// the keeper has one, which the desk has seen proved.
+// admitCommand returns the command that admits a box. The command includes a new account and its
+// space, unless the keeper has proved to the inviter that they already have an account.
 func (c *Circle) admitCommand(app pair.Application, change roster.Change) (*circlestate.AdmitBox, error) {
 	if len(app.Account) == 0 {
 		return &circlestate.AdmitBox{Change: change, SupportedLevel: app.FormatLevel()}, nil
@@ -246,7 +249,7 @@ func (c *Circle) admitCommand(app pair.Application, change roster.Change) (*circ
 	return &circlestate.AdmitBox{Change: change, Account: &acc, Space: space, SupportedLevel: app.FormatLevel()}, err
 }
 
-// buildWelcome is what an admitted box needs to take part.
+// buildWelcome returns what an admitted box needs to take part in the circle.
 func (c *Circle) buildWelcome(box ident.BoxID) (w pair.Welcome, err error) {
 	err = c.readState(func(v circlestate.View) error {
 		r := v.Roster()

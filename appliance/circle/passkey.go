@@ -7,13 +7,13 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// AddPasskey gives an account one more passkey, made by account.PasskeyAuthenticator.
+// AddPasskey adds a passkey, created by [account.PasskeyAuthenticator], to an account.
 func (c *Circle) AddPasskey(ctx context.Context, add circlestate.AddPasskey) error {
 	_, err := c.propose(ctx, circlestate.Command{AddPasskey: &add})
 	return err
 }
 
-// RemovePasskey takes a passkey away.
+// RemovePasskey removes a passkey from an account.
 func (c *Circle) RemovePasskey(ctx context.Context, id ident.AccountID, key []byte) error {
 	_, err := c.propose(ctx, circlestate.Command{RemovePasskey: &circlestate.RemovePasskey{Account: id, ID: key}})
 	return err

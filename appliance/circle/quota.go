@@ -12,10 +12,11 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// gigabyte is what people count room in.
+// gigabyte is the unit, in bytes, in which users enter quotas.
 const gigabyte = 1_000_000_000
 
-// ParseGigabytes reads gigabytes, with a point or a comma. What is above nothing is one byte at least.
+// ParseGigabytes parses a number of gigabytes, with a decimal point or comma, and returns it in
+// bytes. Any positive number yields at least one byte.
 func ParseGigabytes(s string) (bytes int64, ok bool) {
 	n, err := strconv.ParseFloat(strings.Replace(s, ",", ".", 1), 64)
 	if err != nil || math.IsNaN(n) || n < 0 || n > 1e9 {
@@ -27,27 +28,30 @@ func ParseGigabytes(s string) (bytes int64, ok bool) {
 	return max(1, int64(math.Round(n*gigabyte))), true
 }
 
-// FormatGigabytes writes what ParseGigabytes reads.
+// FormatGigabytes formats a number of bytes as gigabytes, in the form that [ParseGigabytes] reads.
 func FormatGigabytes(bytes int64) string {
 	return strconv.FormatFloat(float64(bytes)/gigabyte, 'f', -1, 64)
 }
 
-// withQuotaConfirmation has a change of the room that is given count as its keeper's confirmation, where the circle can
-// note one. A figure that is only sent again confirms nothing.
+// withQuotaConfirmation wraps change so that changing the amount of storage that the box offers
+// counts as the keeper's confirmation of that amount. This applies only if the circle's format
+// level can record a confirmation. Submitting the same amount again confirms nothing.
 func (c *Circle) withQuotaConfirmation(change func(*circlestate.BoxSettings)) func(*circlestate.BoxSettings) {
-	level, _, _ := c.FormatLevels() // without a circle nothing is changed
+	level, _, _ := c.FormatLevels() // without a circle, nothing is changed anyway
 	return func(s *circlestate.BoxSettings) {
 		before := s.CircleQuota
-		s.AccountQuotas = maps.Clone(s.AccountQuotas) // the view's own
+		s.AccountQuotas = maps.Clone(s.AccountQuotas) // the map belongs to the view
 		change(s)
 		s.QuotaConfirmed = level >= 2 && s.CircleQuota > 0 && (s.QuotaConfirmed || s.CircleQuota != before)
 	}
 }
 
-// ErrKeeperHasNoQuota says that a keeper's own files have no bound at their box.
+// ErrKeeperHasNoQuota means that a keeper tried to limit their own files, which have no quota on
+// their own box.
 var ErrKeeperHasNoQuota = errors.New("a keeper's own room has no bound")
 
-// SetUserQuota sets the room of somebody at this box; below zero: no bound. by must be its keeper.
+// SetUserQuota sets a user's quota on this box, in bytes. A negative value removes the quota. The
+// account by must be the keeper of this box.
 func (c *Circle) SetUserQuota(ctx context.Context, by, user ident.AccountID, bytes int64) error {
 	if by == user {
 		return ErrKeeperHasNoQuota

@@ -10,13 +10,13 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// ErrPartialRename says that the house got its new name, and the box did not.
+// ErrPartialRename means that the house was renamed but the box was not.
 var ErrPartialRename = errors.New("the house has its new name, the box has not")
 
-// NameError says that this box, or its house, cannot be called that.
+// NameError means that a new name for this box or its house is invalid or taken.
 type NameError struct {
-	IsHouseName bool  // it is the name of the house
-	Err         error // roster.ErrInvalidName or roster.ErrNameTaken
+	IsHouseName bool  // the error concerns the name of the house
+	Err         error // [roster.ErrInvalidName] or [roster.ErrNameTaken]
 }
 
 // Error says which name is wrong, and why.
@@ -24,13 +24,15 @@ func (e *NameError) Error() string {
 	return fmt.Sprintf("name of the %s: %v", map[bool]string{true: "house", false: "box"}[e.IsHouseName], e.Err)
 }
 
-// Unwrap returns the reason.
+// Unwrap returns the underlying error.
 func (e *NameError) Unwrap() error { return e.Err }
 
-// Rename gives this box, and the house where it stands, other names; an empty name means
-// the one of now. by must be the keeper of this box. The box signs: by the roster's rule it
-// speaks for itself, and each box for its house. Both names are looked at first, so that
-// one which is taken changes nothing; only ErrPartialRename says that something was changed.
+// Rename renames this box and its house. An empty name keeps the current one. The account by must
+// be the keeper of this box.
+//
+// The box signs the changes, because the roster allows every box to rename itself and its house.
+// Both names are checked first, so a name that is taken changes nothing. [ErrPartialRename] is the
+// only error after which something has changed.
 func (c *Circle) Rename(ctx context.Context, by ident.AccountID, house, box string) error {
 	if !c.isKeeperOfThisBox(by) {
 		return ErrNotKeeper
@@ -51,7 +53,8 @@ func (c *Circle) Rename(ctx context.Context, by ident.AccountID, house, box stri
 	return nil
 }
 
-// renameChanges are the signed changes that lead to the names, that of the house first.
+// renameChanges returns the signed roster changes that set the names. The change for the house
+// comes first.
 func (c *Circle) renameChanges(house, box string) (changes []roster.Change, err error) {
 	err = c.readState(func(v circlestate.View) error {
 		r := v.Roster()
@@ -76,7 +79,7 @@ func (c *Circle) renameChanges(house, box string) (changes []roster.Change, err 
 					return &NameError{b.House != "", reason}
 				}
 			}
-			changes = append(changes, change) // what else is wrong with it, the circle says
+			changes = append(changes, change) // the circle reports any other problem with the change
 		}
 		return nil
 	})

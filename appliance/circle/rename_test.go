@@ -9,7 +9,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// houseAndBoxNames are those of this box and its house.
+// houseAndBoxNames returns the names of this box's house and of the box.
 func (w *testEnv) houseAndBoxNames() [2]string {
 	w.t.Helper()
 	me, _ := w.Roster().Box(w.key.BoxID())
@@ -17,7 +17,7 @@ func (w *testEnv) houseAndBoxNames() [2]string {
 	return [2]string{house.Name, me.Name}
 }
 
-// accountID is the ID of somebody's account.
+// accountID returns the ID of the account that has the given login.
 func (w *testEnv) accountID(login string) ident.AccountID {
 	w.t.Helper()
 	acc, err := w.Account(login)
@@ -27,7 +27,8 @@ func (w *testEnv) accountID(login string) ident.AccountID {
 	return acc.ID
 }
 
-// TestRename_RenamesBoxAndHouse: by their keeper alone, and the diary tells.
+// TestRename_RenamesBoxAndHouse checks that only the keeper can rename a box and its house, and
+// that the event log records each rename.
 func TestRename_RenamesBoxAndHouse(t *testing.T) {
 	w := newEnvWithCircle(t)
 	ctx := t.Context()
@@ -39,7 +40,7 @@ func TestRename_RenamesBoxAndHouse(t *testing.T) {
 		{"Mill Road", "", "Mill Road", "hen"},
 		{"", "Mabel", "Mill Road", "Mabel"},
 		{"", "", "Mill Road", "Mabel"},
-		{"mill road", "mabel", "mill road", "mabel"}, // its own names are not taken
+		{"mill road", "mabel", "mill road", "mabel"}, // its own current names do not count as taken
 		{"Mill Lane", "Mill Lane", "Mill Lane", "Mill Lane"},
 	} {
 		if err := w.Rename(ctx, anna, c.house, c.box); err != nil {
@@ -60,7 +61,8 @@ func TestRename_RenamesBoxAndHouse(t *testing.T) {
 	}
 }
 
-// TestRename_InvalidNameChangesNothing: not the other name, either.
+// TestRename_InvalidNameChangesNothing checks that neither name changes if one of them is invalid
+// or taken.
 func TestRename_InvalidNameChangesNothing(t *testing.T) {
 	w := newEnvWithCircle(t)
 	w.admitBox("Oak Street", "oak", "ben")

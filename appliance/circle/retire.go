@@ -11,32 +11,36 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Why a box does not leave.
+// Errors that prevent a box from retiring.
 var (
-	// ErrUnreplicatedChanges says that this box holds what no other house has.
+	// ErrUnreplicatedChanges means that this box has changes that no other house has.
 	ErrUnreplicatedChanges = errors.New("this box holds what no other house has")
-	// ErrNoBoxForReplica says that no other box may hold a space.
+	// ErrNoBoxForReplica means that no other box can take over the replica of a space.
 	ErrNoBoxForReplica = errors.New("no other box takes a space")
 )
 
-// RetireProgress is how far a box is that retires.
+// RetireProgress reports what a retiring box still has to hand over.
 type RetireProgress struct {
 	PendingChanges  int  // changes that no other house has yet
-	RemainingSpaces int  // that are still here
-	StillVoter      bool // the others cannot decide without this box yet
+	RemainingSpaces int  // spaces that still have a replica on this box
+	StillVoter      bool // the other boxes still need this box's vote
 }
 
 const (
-	drainTimeout       = 2 * time.Minute  // for what waits to reach other houses
-	placementTimeout   = 30 * time.Second // for the circle to find other boxes
+	drainTimeout       = 2 * time.Minute  // for pending changes to reach other houses
+	placementTimeout   = 30 * time.Second // for the circle to place the replicas on other boxes
 	retirePollInterval = time.Second
 )
 
-// Retire takes this box out of the circle: what waits here goes to other houses,
-// its copies move there, they learn to decide without this box, and then it signs that it
-// leaves. When Retire returns it may be switched off. tell hears how far it is. It returns an error and stays when it alone has something. When ctx ends on the
-// way, the box goes on leaving and can be called back by CancelRetire, or Retire called again.
-// After a restart, ResumeRetire goes on with it.
+// Retire removes this box from the circle. It waits until pending changes have reached other
+// houses, the replicas have moved to other boxes, and this box is not a voter any more. The box
+// then signs its retirement, and may be switched off when Retire returns. Retire reports its
+// progress to onProgress.
+//
+// If this box has the only copy of some data, Retire returns an error and the box stays in the
+// circle. If ctx is done before the end, the box continues to hand over its replicas; the caller
+// can then use [Circle.CancelRetire] or call Retire again. After a restart, [Circle.ResumeRetire]
+// continues the retirement.
 func (c *Circle) Retire(ctx context.Context, onProgress func(RetireProgress)) error {
 	if err := c.checkCanRetire(); err != nil {
 		return err
@@ -57,10 +61,10 @@ func (c *Circle) Retire(ctx context.Context, onProgress func(RetireProgress)) er
 	return c.proposeRetirement(ctx)
 }
 
-// ResumeRetire finishes a Retire that a restart has interrupted. It returns nil when the box has
-// left, when it is not leaving or is called back, and when ctx ends.
+// ResumeRetire finishes a retirement that a restart has interrupted. It returns nil when the box
+// has retired, when it is not retiring or the retirement is cancelled, and when ctx is done.
 func (c *Circle) ResumeRetire(ctx context.Context) error {
-	for c.IsClaimed() && !c.isCaughtUp(ctx) { // the state here may be older than the start of the retirement
+	for c.IsClaimed() && !c.isCaughtUp(ctx) { // the local state may be older than the start of the retirement
 		if sleepPollInterval(ctx) != nil {
 			return nil
 		}
@@ -79,7 +83,7 @@ func (c *Circle) ResumeRetire(ctx context.Context) error {
 	return nil
 }
 
-// isCaughtUp reports whether the state here has all that the circle has committed.
+// isCaughtUp reports whether the local circle state has everything that the circle has committed.
 func (c *Circle) isCaughtUp(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
@@ -88,20 +92,21 @@ func (c *Circle) isCaughtUp(ctx context.Context) bool {
 
 // isRetiring reports whether this box has begun to retire and is still a member.
 func (c *Circle) isRetiring() (is bool) {
-	_ = c.readState(func(v circlestate.View) error { // a box without a circle is not leaving
+	_ = c.readState(func(v circlestate.View) error { // a box without a circle is not retiring
 		is = v.BoxSettings(c.cfg.Key.BoxID()).Retiring && v.Roster().IsActive(c.cfg.Key.BoxID())
 		return nil
 	})
 	return is && !c.HasRetired()
 }
 
-// proposeRetirement is the last step of a retirement.
+// proposeRetirement proposes the signed roster change that is the last step of a retirement.
 func (c *Circle) proposeRetirement(ctx context.Context) error {
 	body, err := c.retireBody()
 	if err != nil {
 		return err
 	}
-	// This box has no say any more, and only hears what the others decide.
+	// This box is not a voter any more and only learns what the others commit, so it does not wait
+	// for a quorum.
 	_, err = c.proposeNow(ctx, circlestate.Command{RosterChange: &circlestate.RosterChange{Change: roster.NewRetire(body, c.cfg.Key)}})
 	if err == nil {
 		c.retired.Store(true)
@@ -110,7 +115,7 @@ func (c *Circle) proposeRetirement(ctx context.Context) error {
 	return err
 }
 
-// HasRetired reports whether this box has left its circle by its own word. It knows nobody any more.
+// HasRetired reports whether this box has retired from its circle. A retired box has no peers.
 func (c *Circle) HasRetired() bool {
 	r := c.latestRoster()
 	if r == nil {
@@ -120,14 +125,14 @@ func (c *Circle) HasRetired() bool {
 	return c.retired.Load() || me.Status == roster.StatusRetired
 }
 
-// IsOnlyMember reports whether this box is the only one of its circle: it cannot leave, as nobody
-// would have what it has.
+// IsOnlyMember reports whether this box is the only member of its circle. Such a box cannot retire,
+// because no other box would have its data.
 func (c *Circle) IsOnlyMember() bool {
 	r := c.latestRoster()
 	return r != nil && r.IsActive(c.cfg.Key.BoxID()) && len(r.Members()) == 1
 }
 
-// CancelRetire ends a Retire that has not come to its end.
+// CancelRetire cancels a retirement that has not completed.
 func (c *Circle) CancelRetire(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
@@ -147,7 +152,7 @@ func (c *Circle) retireBody() (body roster.RetireBody, err error) {
 	return body, err
 }
 
-// checkCanRetire finds out here what the circle would refuse.
+// checkCanRetire checks locally whether the circle would reject the retirement.
 func (c *Circle) checkCanRetire() error {
 	body, err := c.retireBody()
 	if err != nil {
@@ -159,7 +164,7 @@ func (c *Circle) checkCanRetire() error {
 	})
 }
 
-// retireProgress says what is still here.
+// retireProgress reports what this box still has to hand over.
 func (c *Circle) retireProgress(ctx context.Context) (l RetireProgress, err error) {
 	st, err := c.cfg.Status(ctx)
 	if err != nil {
@@ -177,7 +182,7 @@ func (c *Circle) retireProgress(ctx context.Context) (l RetireProgress, err erro
 	return l, nil
 }
 
-// waitForPendingChanges waits until nothing waits here any more.
+// waitForPendingChanges waits until this box has no pending changes.
 func (c *Circle) waitForPendingChanges(ctx context.Context, onProgress func(RetireProgress)) error {
 	deadline := time.Now().Add(drainTimeout)
 	for {
@@ -194,8 +199,8 @@ func (c *Circle) waitForPendingChanges(ctx context.Context, onProgress func(Reti
 	}
 }
 
-// waitForReplicasToMove waits until other boxes hold what this one held, and decide without it: a copy, or
-// a vote, goes only when those that stay have everything.
+// waitForReplicasToMove waits until other boxes hold the replicas of this box and can commit
+// without it. A replica or a vote is removed only when the remaining boxes have all data.
 func (c *Circle) waitForReplicasToMove(ctx context.Context, onProgress func(RetireProgress)) error {
 	deadline := time.Now().Add(placementTimeout)
 	for {
@@ -213,9 +218,10 @@ func (c *Circle) waitForReplicasToMove(ctx context.Context, onProgress func(Reti
 	}
 }
 
-// spacePlacedHere returns the name of a space that the circle still wants at this box.
+// spacePlacedHere returns the name of a space whose placement still includes this box, or "" if
+// there is none.
 func (c *Circle) spacePlacedHere() (name string) {
-	_ = c.readState(func(v circlestate.View) error { // nothing is known without a circle
+	_ = c.readState(func(v circlestate.View) error { // a box without a circle has no placements
 		for shard, p := range v.Placements() {
 			for _, r := range p.Replicas {
 				if s, ok := v.Space(shard); ok && r.Box == c.cfg.Key.BoxID() {
@@ -251,7 +257,7 @@ func (c *Circle) setRetiring(ctx context.Context, retiring bool) error {
 	settings.Retiring = retiring
 	submit := c.propose
 	if !retiring {
-		submit = c.proposeNow // this box may have no say any more
+		submit = c.proposeNow // this box may not be a voter any more
 	}
 	_, err = submit(ctx, circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: settings}})
 	return err

@@ -6,7 +6,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// EndSessions logs a person out of every browser, at every box. Their passwords stay, also those of apps.
+// EndSessions logs a user out of every browser on every box. The user's password and app passwords
+// stay valid.
 func (c *Circle) EndSessions(ctx context.Context, login string) error {
 	acc, err := c.Account(login)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// BoxSettings returns what the keeper of this box decided about it.
+// BoxSettings returns the settings that the keeper has chosen for this box.
 func (c *Circle) BoxSettings() (settings circlestate.BoxSettings, err error) {
 	err = c.readState(func(v circlestate.View) error {
 		settings = v.BoxSettings(c.cfg.Key.BoxID())
@@ -20,8 +20,8 @@ func (c *Circle) BoxSettings() (settings circlestate.BoxSettings, err error) {
 	return settings, err
 }
 
-// UpdateBoxSettings changes what is decided about this box; by must be its keeper. What else is
-// set stays as it is.
+// UpdateBoxSettings applies change to the settings of this box. The other settings keep their
+// values. The account by must be the keeper of this box.
 func (c *Circle) UpdateBoxSettings(ctx context.Context, by ident.AccountID, change func(*circlestate.BoxSettings)) error {
 	if !c.isKeeperOfThisBox(by) {
 		return ErrNotKeeper
@@ -29,7 +29,8 @@ func (c *Circle) UpdateBoxSettings(ctx context.Context, by ident.AccountID, chan
 	return c.proposeSettings(ctx, c.withQuotaConfirmation(change))
 }
 
-// proposeSettings changes the settings of this box, one change at a time.
+// proposeSettings applies change to the settings of this box and proposes the result. Concurrent
+// calls run one at a time.
 func (c *Circle) proposeSettings(ctx context.Context, change func(*circlestate.BoxSettings)) error {
 	c.settingsMu.Lock()
 	defer c.settingsMu.Unlock()
@@ -37,14 +38,14 @@ func (c *Circle) proposeSettings(ctx context.Context, change func(*circlestate.B
 	if err != nil {
 		return err
 	}
-	settings.RefusedAccounts = slices.Clone(settings.RefusedAccounts) // the view's own
+	settings.RefusedAccounts = slices.Clone(settings.RefusedAccounts) // the slice belongs to the view
 	change(&settings)
 	_, err = c.propose(ctx, circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: settings}})
 	return err
 }
 
-// FormatLevels returns the level of formats that the circle has agreed to, and the one that
-// this box told it that it reads; zero while it is in no circle.
+// FormatLevels returns the format level that the circle has agreed on and the level that this box
+// has reported that it reads. Both are zero while the box is not in a circle.
 func (c *Circle) FormatLevels() (agreed, reported uint64, err error) {
 	err = c.readState(func(v circlestate.View) error {
 		agreed, reported = v.StoredLevel(), v.BoxSettings(c.cfg.Key.BoxID()).SupportedLevel
@@ -56,18 +57,21 @@ func (c *Circle) FormatLevels() (agreed, reported uint64, err error) {
 	return agreed, reported, err
 }
 
-// ReportFormatLevel tells the circle which formats this box reads; once all boxes read higher ones,
-// the circle agrees to them.
+// ReportFormatLevel reports to the circle which format level this box reads. The circle's level
+// rises once all boxes read a higher one.
 func (c *Circle) ReportFormatLevel(ctx context.Context, level uint64) error {
 	return c.proposeSettings(ctx, func(s *circlestate.BoxSettings) { s.SupportedLevel = level })
 }
 
-// ErrOtherBoxUpdating says that some other box is being updated just now.
+// ErrOtherBoxUpdating means that another box of the circle is being updated.
 var ErrOtherBoxUpdating = errors.New("another box of the circle is being updated")
 
-// SetUpdateLock takes the circle's one turn to update a box, until then; a zero time gives
-// it back. The error is ErrOtherBoxUpdating while another has it, as far as this box knows:
-// of two boxes, the one that stays cannot ask while the other restarts.
+// SetUpdateLock acquires the circle-wide lock that lets one box at a time update its software, and
+// holds it until the given time. A zero time releases the lock.
+//
+// The error is [ErrOtherBoxUpdating] if the local circle state shows that another box holds the
+// lock. The local check matters in a circle of two boxes, where one box cannot commit anything
+// while the other restarts.
 func (c *Circle) SetUpdateLock(ctx context.Context, until time.Time) error {
 	if !until.IsZero() {
 		if err := c.checkNoOtherUpdate(); err != nil {
@@ -85,8 +89,9 @@ func (c *Circle) SetUpdateLock(ctx context.Context, until time.Time) error {
 	return err
 }
 
-// checkNoOtherUpdate returns ErrOtherBoxUpdating where this box knows of another's update. That
-// ends by itself: a house may burn in the middle of it.
+// checkNoOtherUpdate returns [ErrOtherBoxUpdating] if this box knows that another box holds the
+// update lock. The lock expires by itself, because a house may burn down in the middle of an
+// update.
 func (c *Circle) checkNoOtherUpdate() error {
 	return c.readState(func(v circlestate.View) error {
 		if v.IsOtherBoxUpdating(c.cfg.Key.BoxID(), c.cfg.Now().UnixMilli()) {
@@ -106,7 +111,7 @@ func (c *Circle) isKeeperOfThisBox(by ident.AccountID) bool {
 	return b.Keeper == by && by != ""
 }
 
-// WantedCopies returns how many copies of their files a person wants.
+// WantedCopies returns how many copies of their files a user wants.
 func (c *Circle) WantedCopies(login string) (n int, err error) {
 	acc, err := c.Account(login)
 	if err != nil {
@@ -123,7 +128,8 @@ func (c *Circle) WantedCopies(login string) (n int, err error) {
 	return n, err
 }
 
-// SetWantedCopies says how many copies of their files a person wants, 1 to directory.MaxCopies.
+// SetWantedCopies sets how many copies of their files a user wants, from 1 to
+// [circlestate.MaxCopies].
 func (c *Circle) SetWantedCopies(ctx context.Context, login string, n int) error {
 	acc, err := c.Account(login)
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// TestUpdateBoxSettings_RequiresKeeperAndPreservesOthers: a keeper decides about their own box, nobody else does,
-// and one wish leaves the others as they are.
+// TestUpdateBoxSettings_RequiresKeeperAndPreservesOthers checks that only the keeper can change the
+// settings of a box, and that changing one setting preserves the others.
 func TestUpdateBoxSettings_RequiresKeeperAndPreservesOthers(t *testing.T) {
 	w := newEnvWithCircle(t)
 	ctx := t.Context()
@@ -57,7 +57,7 @@ func TestWantedCopies_GetAndSet(t *testing.T) {
 	w.wantErrorCode("of nobody", w.SetWantedCopies(ctx, "nobody", 2), "no-account")
 }
 
-// A box tells what it reads; an update takes the circle's one turn and gives it back.
+// A box reports its format level. An update acquires the circle's update lock and releases it.
 func TestBoxSettings_RecordFormatLevelAndUpdateLock(t *testing.T) {
 	w := newEnvWithCircle(t)
 	ctx := t.Context()
@@ -81,12 +81,13 @@ func TestBoxSettings_RecordFormatLevelAndUpdateLock(t *testing.T) {
 	}
 }
 
-// Of two boxes, one restarts for its update: the other cannot ask whose turn it is then, but
-// knows. Once that turn is over it may go ahead, since a house may burn in the middle of an update.
+// While one of two boxes restarts for an update, the other box cannot commit anything, but it knows
+// who holds the update lock. It may proceed once the lock has expired, because a house may burn
+// down in the middle of an update.
 func TestSetUpdateLock_WaitsForOtherBoxWithoutQuorum(t *testing.T) {
 	w := newEnvWithCircle(t)
 	oak := w.admitBox("Oak Street", "oak", "ben")
-	w.now = time.UnixMilli(0) // of commands in these tests
+	w.now = time.UnixMilli(0) // matches the timestamps that the fake node gives to commands
 	until := w.now.Add(30 * time.Minute)
 	w.node.box = oak
 	if _, err := w.propose(t.Context(), circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{UpdatingUntil: until.UnixMilli()}}}); err != nil {

@@ -12,21 +12,21 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Signers are the keepers who have a say in something.
+// Signers are the keepers who are entitled to sign a roster change.
 type Signers struct {
-	All        []Signer // by name
-	AtLevelOne bool     // the circle is at level 1, where no word comes back
+	All        []Signer // sorted by name
+	AtLevelOne bool     // the circle is at format level 1, where a lost keeper key cannot be replaced
 }
 
-// Signer is one of them.
+// Signer is a keeper who is entitled to sign a roster change.
 type Signer struct {
 	ID           ident.AccountID
 	Name         string
-	HasKeeperKey bool // else it went with a password
+	HasKeeperKey bool // false if the key was lost in a password reset
 	Signed       bool
 }
 
-// entitledSigners lists the keepers of the boxes that have a say.
+// entitledSigners lists the keepers of the active boxes for which isEntitled returns true.
 func entitledSigners(v circlestate.View, isEntitled func(roster.Box) bool) Signers {
 	s, names := Signers{AtLevelOne: v.Level() < 2}, account.DisplayNames(v.Accounts())
 	for _, b := range v.Roster().Members() {
@@ -38,7 +38,8 @@ func entitledSigners(v circlestate.View, isEntitled func(roster.Box) bool) Signe
 	return s
 }
 
-// removalSigners are those who say that a box is gone.
+// removalSigners returns the keepers who are entitled to declare a box lost, and marks those who
+// have signed.
 func removalSigners(v circlestate.View, body roster.RemoveBody) Signers {
 	r := v.Roster()
 	s := entitledSigners(v, func(b roster.Box) bool { return r.CanSignRemoval(b.KeeperKey, body.Box) })
@@ -53,8 +54,8 @@ func removalSigners(v circlestate.View, body roster.RemoveBody) Signers {
 	return s
 }
 
-// SubstituteSigners reports whether the keeper of this box has lost their word, and returns who may
-// sign a takeover here in their place.
+// SubstituteSigners reports whether the keeper of this box has lost their keeper key. If so, it
+// also returns the keepers who may sign a takeover on this box in their place.
 func (c *Circle) SubstituteSigners() (s Signers, needed bool) {
 	_ = c.readState(func(v circlestate.View) error { // without a circle there is nothing to sign
 		s, needed = substituteSigners(v, c.cfg.Key.BoxID())
@@ -78,19 +79,20 @@ func (s Signers) find(id ident.AccountID) (Signer, bool) {
 	return Signer{}, false
 }
 
-// CanSign reports whether somebody has a say, and their word.
+// CanSign reports whether a user is entitled to sign and has their keeper key.
 func (s Signers) CanSign(id ident.AccountID) bool {
 	signer, _ := s.find(id)
 	return signer.HasKeeperKey
 }
 
-// HasLostKey reports whether somebody has a say, but not their word.
+// HasLostKey reports whether a user is entitled to sign but has lost their keeper key.
 func (s Signers) HasLostKey(id ident.AccountID) bool {
 	signer, ok := s.find(id)
 	return ok && !signer.HasKeeperKey
 }
 
-// PendingNames lists those who have their word or do not, and have yet to sign.
+// PendingNames lists the signers who have not signed yet and who have, or do not have, their keeper
+// key.
 func (s Signers) PendingNames(withKey bool) (names []string) {
 	for _, signer := range s.All {
 		if signer.HasKeeperKey == withKey && !signer.Signed {
@@ -100,7 +102,8 @@ func (s Signers) PendingNames(withKey bool) (names []string) {
 	return names
 }
 
-// Describe tells somebody who signs, and the way where too few can; more is how many still must.
+// Describe tells a user who has to sign, and what to do if too few keepers can. The argument
+// remaining is the number of signatures that are still needed.
 func (s Signers) Describe(w *i18n.Translator, to ident.AccountID, remaining int) string {
 	me, isEntitled := s.find(to)
 	can, cannot := s.PendingNames(true), s.PendingNames(false)

@@ -12,14 +12,15 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// TakeoverBlockedError says that a takeover must look at another box first: one that is not
-// in reach, or that has more than this one (Ahead).
+// TakeoverBlockedError means that a takeover cannot start on this box because of another surviving
+// box. That box is either offline or, if Ahead is true, has more of the committed log than this
+// one.
 type TakeoverBlockedError struct {
 	Box, House string
 	Ahead      bool
 }
 
-// Error names the box.
+// Error returns a message that names the other box.
 func (e *TakeoverBlockedError) Error() string {
 	if e.Ahead {
 		return fmt.Sprintf("box %s at %s has more than this one", e.Box, e.House)
@@ -27,7 +28,7 @@ func (e *TakeoverBlockedError) Error() string {
 	return fmt.Sprintf("box %s at %s is not in reach", e.Box, e.House)
 }
 
-// explanation tell what is to be done about it.
+// explanation tells the user what to do about the other box.
 func (e *TakeoverBlockedError) explanation() Explanation {
 	about := []any{"box", e.Box, "house", e.House}
 	if e.Ahead {
@@ -36,9 +37,10 @@ func (e *TakeoverBlockedError) explanation() Explanation {
 	return Explanation{Code: "other-box-away", Args: about, English: fmt.Sprintf("The box %s at %s is not in reach, and may have what this one has not.%sWait until it is in reach, or give that house up as well.", e.Box, e.House, nothingChangedText)}
 }
 
-// TakeOver has the circle go on from this box without houses that are lost for good,
-// when so many are lost that it can decide nothing any more. The keeper is that of
-// this box, or one who signs Instead; houses are named in full, as a person types them to confirm.
+// TakeOver makes the circle continue from this box without houses that are permanently lost. It is
+// for the case in which so many houses are lost that the circle cannot commit anything. The keeper
+// must be the keeper of this box or one of the [Circle.SubstituteSigners]. The houses are given by
+// their full names, which the user types as confirmation.
 func (c *Circle) TakeOver(ctx context.Context, houses []string, keeper, password string) error {
 	if c.IsExcluded() {
 		return ErrExcluded
@@ -62,7 +64,7 @@ func (c *Circle) TakeOver(ctx context.Context, houses []string, keeper, password
 	return err
 }
 
-// KeeperKey opens the key of a keeper with their password.
+// KeeperKey decrypts a keeper's key with their password.
 func (c *Circle) KeeperKey(ctx context.Context, keeper, password string) (ident.Key, error) {
 	acc, err := c.Account(keeper)
 	if err != nil {
@@ -71,8 +73,9 @@ func (c *Circle) KeeperKey(ctx context.Context, keeper, password string) (ident.
 	return c.cfg.Accounts.UnlockKeeperKey(ctx, acc.ID, password)
 }
 
-// boxesOfLostHouses returns the active boxes of the houses, ascending; the account must be the
-// keeper of this box, which stands elsewhere, or one who signs Instead.
+// boxesOfLostHouses returns the active boxes of the named houses, sorted by ID. This box must not
+// be in one of those houses. The account must be the keeper of this box or one of the
+// [Circle.SubstituteSigners].
 func (c *Circle) boxesOfLostHouses(houses []string, keeper ident.AccountID) (boxes []ident.BoxID, err error) {
 	err = c.readState(func(v circlestate.View) error {
 		r := v.Roster()
@@ -117,6 +120,8 @@ func (c *Circle) signTakeover(r *roster.State, lost []ident.BoxID, keeper ident.
 	return change, err
 }
 
+// takeoverBlockedError converts e into a [*TakeoverBlockedError] that has the names of the box and
+// its house.
 func (c *Circle) takeoverBlockedError(e *raftnode.SurvivorError) error {
 	other := &TakeoverBlockedError{Ahead: e.IsAhead}
 	if err := c.readState(func(v circlestate.View) error {

@@ -12,7 +12,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// ExposedCredential is a credential that was made at a stolen box or was known to it.
+// ExposedCredential is a credential that was created on a stolen box or was known to that box.
 type ExposedCredential struct {
 	circlestate.CredentialOrigin
 	Owner     circlestate.Account
@@ -21,9 +21,10 @@ type ExposedCredential struct {
 	Title string
 }
 
-// ExposedCredentials lists them, the newest first. It is empty where nothing was stolen.
+// ExposedCredentials lists the exposed credentials, the newest first. The list is empty if no box
+// was stolen.
 func (c *Circle) ExposedCredentials() (list []ExposedCredential) {
-	_ = c.readState(func(v circlestate.View) error { // a box without a circle has none
+	_ = c.readState(func(v circlestate.View) error { // a box without a circle has no exposed credentials
 		for _, o := range v.ExposedCredentials() {
 			e := ExposedCredential{CredentialOrigin: o, Title: o.Name}
 			e.Owner, _ = v.Account(o.Ref.Account)
@@ -46,19 +47,21 @@ func (c *Circle) ExposedCredentials() (list []ExposedCredential) {
 	return list
 }
 
-// CredentialRisk is what an account still has from before the last theft.
+// CredentialRisk summarizes the credentials that an account still has from before the last theft.
 type CredentialRisk struct {
-	// Password is true unless it is known to have been changed since. The thief has its hash.
+	// Password is true unless the password is known to have been changed since the theft. The thief
+	// has its hash.
 	Password bool
-	// AppPasswords counts them, and UnknownOrigin those that do not say where they were made.
+	// AppPasswords is the number of exposed app passwords. UnknownOrigin is the number of those
+	// that do not record on which box they were created.
 	AppPasswords, UnknownOrigin int
-	// Links counts the share links, whose keys the thief has.
+	// Links is the number of share links whose keys the thief has.
 	Links int
 }
 
-// CredentialRisk returns that for an account and a stolen box.
+// CredentialsAtRisk returns the credentials of an account that the theft of a box puts at risk.
 func (c *Circle) CredentialsAtRisk(id ident.AccountID, stolen roster.Box) (risk CredentialRisk) {
-	_ = c.readState(func(v circlestate.View) error { // a box without a circle has none
+	_ = c.readState(func(v circlestate.View) error { // a box without a circle has no credentials
 		set, _ := v.CredentialOrigin(circlestate.CredentialRef{Kind: circlestate.CredPassword, Account: id})
 		risk.Password = set.RosterLen < stolen.Rev
 		a, _ := v.Account(id)
@@ -83,9 +86,10 @@ func (c *Circle) CredentialsAtRisk(id ident.AccountID, stolen roster.Box) (risk 
 	return risk
 }
 
-// ReviewExposedCredentials commits a keeper's decisions. The password must open the key by which they keep a box: a
-// thief who has reset that password cannot approve their own changes. A credential that has gone
-// meanwhile is skipped.
+// ReviewExposedCredentials commits a keeper's decisions to keep or revoke exposed credentials. The
+// password must decrypt the key that the roster has for this keeper, so a thief who has reset the
+// password cannot approve their own changes. A credential that has been removed in the meantime is
+// skipped.
 func (c *Circle) ReviewExposedCredentials(ctx context.Context, keeper, password string, decisions []circlestate.ReviewCredential) error {
 	acc, err := c.Account(keeper)
 	if err != nil {

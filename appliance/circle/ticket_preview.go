@@ -9,19 +9,21 @@ import (
 	"redhen/provision/ticket"
 )
 
-// ErrPreviewInProgress says that this box asks somebody already.
+// ErrPreviewInProgress means that this box is already previewing a ticket or joining a circle.
 var ErrPreviewInProgress = errors.New("this box asks its friends already")
 
-// previewLock is one question at a time, which makes way as soon as the box joins in earnest.
+// previewLock allows one ticket preview at a time. A join takes priority and cancels the running
+// preview.
 type previewLock struct {
-	active sync.Mutex // held while the box asks, or joins
+	active sync.Mutex // held during a preview or a join
 
-	mu            sync.Mutex // guards what follows
+	mu            sync.Mutex // guards the fields below
 	pendingJoins  int
-	cancelPreview func() // ends the question that is under way
+	cancelPreview func() // cancels the running preview
 }
 
-// tryStartPreview begins a question, false while the box asks or joins.
+// tryStartPreview starts a preview. It returns false while another preview or a join is in
+// progress.
 func (p *previewLock) tryStartPreview(stop func()) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -32,7 +34,7 @@ func (p *previewLock) tryStartPreview(stop func()) bool {
 	return true
 }
 
-// lockForJoin ends the question that is under way, and lets none begin before done.
+// lockForJoin cancels the running preview and prevents new ones until done is called.
 func (p *previewLock) lockForJoin() (done func()) {
 	p.mu.Lock()
 	p.pendingJoins++
@@ -49,7 +51,8 @@ func (p *previewLock) lockForJoin() (done func()) {
 	}
 }
 
-// PreviewTicket tells where an invite leads. Nobody is asked for anything, and nothing is changed.
+// PreviewTicket reports which circle a ticket leads to. It does not apply for admission and changes
+// nothing.
 func (c *Circle) PreviewTicket(ctx context.Context, ticketText string) (pair.TicketPreview, error) {
 	if c.hasEverJoined() {
 		return pair.TicketPreview{}, ErrInCircle

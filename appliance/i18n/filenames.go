@@ -2,7 +2,8 @@ package i18n
 
 import "redhen/provision/text/collation"
 
-// FormatFileNames lists names of files, each in quotes, and says how many more there are.
+// FormatFileNames formats a list of file names, each in quotes. If more is positive, the list ends
+// by saying how many further files there are.
 func (tr *Translator) FormatFileNames(names []string, more int) string {
 	var list []string
 	for _, name := range names {

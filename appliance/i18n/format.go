@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-// JoinList joins names as people do: "a, b and c".
+// JoinList joins names into a natural-language list, such as "a, b and c".
 func (tr *Translator) JoinList(names []string) string {
 	switch last := len(names) - 1; last {
 	case -1:
@@ -21,7 +21,7 @@ func (tr *Translator) JoinList(names []string) string {
 	}
 }
 
-// Number writes small numbers as words.
+// Number spells out small numbers as words and formats others as digits.
 func (tr *Translator) Number(n int) string {
 	if key := fmt.Sprint("number.", n); tr.HasMessage(key) {
 		return tr.Translate(key)
@@ -29,13 +29,15 @@ func (tr *Translator) Number(n int) string {
 	return fmt.Sprint(n)
 }
 
-// FormatCount gives a number its noun, "count.NOUN": "1 house", "3 houses".
+// FormatCount formats a number with its noun, such as "1 house" or "3 houses". It uses the message
+// "count.NOUN".
 func (tr *Translator) FormatCount(n int, noun string) string {
 	return tr.Translate("count."+noun, "n", n)
 }
 
-// PairingPictureName names one of the pictures that two people compare, by its English name; see
-// package pair. Each line "pictures.ROW" has them in the same order.
+// PairingPictureName translates the English name of one of the pictures that two users compare
+// during pairing; see package pair. The messages "pictures.ROW" list the names in the same order in
+// every language. An unknown name is returned unchanged.
 func (tr *Translator) PairingPictureName(name string) string {
 	for row := 1; row <= 16; row++ {
 		key := fmt.Sprint("pictures.", row)
@@ -47,7 +49,7 @@ func (tr *Translator) PairingPictureName(name string) string {
 	return name
 }
 
-// FormatDuration tells a duration roughly: "5 minutes", "3 hours", "2 days".
+// FormatDuration formats a duration approximately, such as "5 minutes", "3 hours" or "2 days".
 func (tr *Translator) FormatDuration(d time.Duration) string {
 	d = d.Abs()
 	switch {
@@ -61,8 +63,8 @@ func (tr *Translator) FormatDuration(d time.Duration) string {
 	return tr.FormatCount(int(d.Hours()/24), "day")
 }
 
-// FormatRelativeTime tells a moment as people do: "14:02", "yesterday 14:02", "tomorrow 14:02", "Tuesday 14:02",
-// "12 Nov", "12 Nov 2024"; in now's location.
+// FormatRelativeTime formats t relative to now and in now's location, such as "14:02", "yesterday
+// 14:02", "tomorrow 14:02", "Tuesday 14:02", "12 Nov" or "12 Nov 2024".
 func (tr *Translator) FormatRelativeTime(t, now time.Time) string {
 	t = t.In(now.Location())
 	clock := t.Format("15:04")
@@ -79,7 +81,8 @@ func (tr *Translator) FormatRelativeTime(t, now time.Time) string {
 	return tr.formatDateWithOptionalYear(t, now)
 }
 
-// FormatRelativeDay tells on which day a moment was, as a title: "Today", "Tuesday", "12 Nov".
+// FormatRelativeDay formats the day of t relative to now for use as a heading, such as "Today",
+// "Tuesday" or "12 Nov".
 func (tr *Translator) FormatRelativeDay(t, now time.Time) string {
 	t = t.In(now.Location())
 	switch days := daysAgo(t, now); {
@@ -93,21 +96,23 @@ func (tr *Translator) FormatRelativeDay(t, now time.Time) string {
 	return tr.formatDateWithOptionalYear(t, now)
 }
 
-// FormatDate tells a day of this year or the next: "12 November".
+// FormatDate formats a date in this year or the next without the year, such as "12 November".
 func (tr *Translator) FormatDate(t time.Time) string {
 	return tr.Translate("when.date", "day", t.Day(), "month", tr.Translate(fmt.Sprint("month.long.", int(t.Month()))))
 }
 
-// FormatLongDate is the same with the year.
+// FormatLongDate is like [Translator.FormatDate], but includes the year.
 func (tr *Translator) FormatLongDate(t time.Time) string {
 	return tr.Translate("when.date.year", "day", t.Day(), "month", tr.Translate(fmt.Sprint("month.long.", int(t.Month()))), "year", t.Year())
 }
 
-// FormatShortDate tells a day of this year: "12 Nov".
+// FormatShortDate formats a date in this year with an abbreviated month, such as "12 Nov".
 func (tr *Translator) FormatShortDate(t time.Time) string {
 	return tr.Translate("when.date", "day", t.Day(), "month", tr.shortMonthName(t))
 }
 
+// formatDateWithOptionalYear formats a short date, and adds the year if it differs from that of
+// now.
 func (tr *Translator) formatDateWithOptionalYear(t, now time.Time) string {
 	if t.Year() == now.Year() {
 		return tr.FormatShortDate(t)
@@ -123,12 +128,13 @@ func (tr *Translator) weekdayName(t time.Time) string {
 	return tr.Translate(fmt.Sprint("weekday.", int(t.Weekday())))
 }
 
+// daysAgo returns the number of calendar days from t to now. It is negative if t is on a later day.
 func daysAgo(t, now time.Time) int {
 	day := func(x time.Time) time.Time { return time.Date(x.Year(), x.Month(), x.Day(), 0, 0, 0, 0, time.UTC) }
 	return int(day(now).Sub(day(t)).Hours() / 24)
 }
 
-// FormatBytes tells an amount of room: "4.2 GB".
+// FormatBytes formats a byte count with decimal units, such as "4.2 GB".
 func (tr *Translator) FormatBytes(n int64) string {
 	units := []string{"kB", "MB", "GB", "TB", "PB"}
 	if n < 1000 {
@@ -144,7 +150,7 @@ func (tr *Translator) FormatBytes(n int64) string {
 	return fmt.Sprintf("%.0f %s", v, units[i])
 }
 
-// Capitalize makes the first letter a capital.
+// Capitalize returns s with its first letter in upper case.
 func Capitalize(s string) string {
 	first, n := utf8.DecodeRuneInString(s)
 	if n == 0 {
@@ -153,7 +159,7 @@ func Capitalize(s string) string {
 	return string(unicode.ToUpper(first)) + s[n:]
 }
 
-// EnsureFullStop gives a sentence that has no end a full stop.
+// EnsureFullStop appends a full stop to s unless s ends in a full stop or a question mark.
 func EnsureFullStop(s string) string {
 	if strings.HasSuffix(s, ".") || strings.HasSuffix(s, "?") {
 		return s

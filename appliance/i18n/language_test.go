@@ -15,8 +15,8 @@ var (
 	bannedWordsPattern  = regexp.MustCompile(`(?m)^# Never: (.+)$`)
 )
 
-// TestLanguages_HaveSameKeysAndPlaceholders: all files have the same texts, each with what is filled in
-// there. Only of how many forms a number has is each language its own judge.
+// TestLanguages_HaveSameKeysAndPlaceholders checks that all languages have the same message keys
+// with the same placeholders. Only the set of plural forms may differ between languages.
 func TestLanguages_HaveSameKeysAndPlaceholders(t *testing.T) {
 	english := English()
 	for _, tr := range Languages() {
@@ -43,15 +43,15 @@ func TestLanguages_HaveSameKeysAndPlaceholders(t *testing.T) {
 	}
 }
 
-// placeholdersIn are the different {names} of a text.
+// placeholdersIn returns the distinct {name} placeholders of a message, sorted.
 func placeholdersIn(text string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(placeholderPattern.FindAllString(text, -1))))
 }
 
-// TestLanguages_QuoteActualButtonLabels: where a sentence names a page or a button, it has the name that
-// is read there, in each language.
+// TestLanguages_QuoteActualButtonLabels checks that a message that quotes the name of a page or a
+// button uses the label that the page or button has in the same language.
 func TestLanguages_QuoteActualButtonLabels(t *testing.T) {
-	keys := map[string][]string{} // by English text
+	keys := map[string][]string{} // message keys by English text
 	for key, text := range English().messages {
 		keys[text] = append(keys[text], key)
 	}
@@ -74,7 +74,8 @@ func TestLanguages_QuoteActualButtonLabels(t *testing.T) {
 	}
 }
 
-// TestLanguages_AvoidBannedWords: each language lists, after "# Never:", the words that people need not know.
+// TestLanguages_AvoidBannedWords checks that no message uses a technical term that its language
+// lists after "# Never:".
 func TestLanguages_AvoidBannedWords(t *testing.T) {
 	for _, tr := range Languages() {
 		list := bannedWordsPattern.FindStringSubmatch(readMessageFiles(tr.lang))
@@ -82,7 +83,8 @@ func TestLanguages_AvoidBannedWords(t *testing.T) {
 			t.Errorf("%s does not say which words it never has: # Never: WORD, WORD", tr.lang)
 			continue
 		}
-		// A word, also with an ending; what only begins alike is another: term, terminal.
+		// Match a word with or without an inflection suffix, but not a different word with the same
+		// prefix, such as "terminal" for "term".
 		bad := regexp.MustCompile(`(?i)(^|\PL)(` + strings.ReplaceAll(list[1], ", ", "|") + `)(e?s|e?n|ern|er)?($|\PL)`)
 		for _, key := range slices.Sorted(maps.Keys(tr.messages)) {
 			if m := bad.FindString(placeholderPattern.ReplaceAllString(tr.messages[key], "")); m != "" {

@@ -1,6 +1,8 @@
-// Package i18n holds every text that a person reads, by key: a folder for each language, with a
-// file for each subject. One more language is one more folder beside en, and nothing else: it is
-// offered as soon as it is there, and tests say what it lacks.
+// Package i18n holds all user-visible messages and looks them up by key. Each language has a folder
+// with one file per subject.
+//
+// To add a language, add a folder next to en. Nothing else is needed: the language is offered as
+// soon as the folder exists, and the tests report which messages it lacks.
 package i18n
 
 import (
@@ -25,21 +27,24 @@ import (
 //go:embed */*.txt
 var messageFiles embed.FS
 
-// Translator are all texts in one language. They never change; nil is English.
+// Translator holds all messages of one language. It is immutable. A nil *Translator translates to
+// English.
 type Translator struct {
 	lang     string
 	tag      language.Tag
 	messages map[string]string
-	fallback *Translator // says what is missing; nil: nobody
+	fallback *Translator // supplies missing messages; may be nil
 }
 
-// English is the language in which everything is there.
+// English returns the English translator, which has every message.
 func English() *Translator { return loadLanguages()[0] }
 
-// Languages returns the languages, English first, the others by their codes.
+// Languages returns the translators of all languages. English comes first, and the others are
+// sorted by language code.
 func Languages() []*Translator { return slices.Clone(loadLanguages()) }
 
-// loadLanguages reads the files that are built in; they are right, or the program is not.
+// loadLanguages parses the embedded message files once. It panics if they are invalid, because that
+// is a bug in the program.
 var loadLanguages = sync.OnceValue(func() []*Translator {
 	english := mustLoadLanguage("en")
 	list := []*Translator{english}
@@ -65,7 +70,7 @@ func mustLoadLanguage(lang string) *Translator {
 	return tr
 }
 
-// readMessageFiles are those of all files of a language.
+// readMessageFiles returns the concatenated content of all message files of a language.
 func readMessageFiles(lang string) string {
 	subjects, err := messageFiles.ReadDir(lang)
 	if err != nil {
@@ -83,8 +88,8 @@ func readMessageFiles(lang string) string {
 	return content.String()
 }
 
-// Parse reads lines of "key = text"; # begins a comment. lang is the language's code,
-// such as "en".
+// Parse parses a message file with lines of the form "key = text". A line that starts with # is a
+// comment. The argument lang is the language code, such as "en".
 func Parse(lang, file string) (*Translator, error) {
 	tr := &Translator{lang: lang, tag: language.Make(lang), messages: map[string]string{}}
 	for i, line := range strings.Split(file, "\n") {
@@ -101,7 +106,7 @@ func Parse(lang, file string) (*Translator, error) {
 	return tr, nil
 }
 
-// Lang is the language's code.
+// Lang returns the language code.
 func (tr *Translator) Lang() string { return tr.orEnglish().lang }
 
 func (tr *Translator) orEnglish() *Translator {
@@ -111,19 +116,20 @@ func (tr *Translator) orEnglish() *Translator {
 	return tr
 }
 
-// HasMessage reports whether there is a text for a key.
+// HasMessage reports whether this language or its fallback has a message for key.
 func (tr *Translator) HasMessage(key string) bool {
 	_, ok := tr.lookup(key, noCount)
 	return ok
 }
 
-// Keys returns the keys of this language's own texts, in no order.
+// Keys returns the keys of this language's own messages, in no particular order.
 func (tr *Translator) Keys() iter.Seq[string] { return maps.Keys(tr.orEnglish().messages) }
 
-// noCount is for texts that count nothing.
+// noCount is the count for a message that has no plural forms.
 const noCount = -1
 
-// lookup returns the text for n of something in the first language that has one.
+// lookup returns the message for key in the plural form for n. It searches this language first and
+// then its fallbacks.
 func (tr *Translator) lookup(key string, n int) (string, bool) {
 	for tr = tr.orEnglish(); tr != nil; tr = tr.fallback {
 		if text, ok := tr.messages[key+tr.pluralSuffix(n)]; ok {
@@ -136,8 +142,9 @@ func (tr *Translator) lookup(key string, n int) (string, bool) {
 	return "", false
 }
 
-// pluralSuffix is the end of the key for n of something: languages have between one form and six
-// (Unicode CLDR, cardinals). "" is for none, and for all numbers without a form of their own.
+// pluralSuffix returns the key suffix of the plural form for n. Languages have between one and six
+// forms (Unicode CLDR, cardinals). The suffix is empty for noCount and for all numbers without a
+// form of their own.
 func (tr *Translator) pluralSuffix(n int) string {
 	if n < 0 {
 		return ""
@@ -145,10 +152,12 @@ func (tr *Translator) pluralSuffix(n int) string {
 	return [...]string{plural.Zero: ".zero", plural.One: ".one", plural.Two: ".two", plural.Few: ".few", plural.Many: ".many"}[plural.Cardinal.MatchPlural(tr.tag, n, 0, 0, 0, 0)]
 }
 
-// Translate returns a text with its {names} filled in from pairs of name and value. With
-// an n among them, "key.one" is taken for 1 and "key" for all others; so with .zero, .two,
-// .few and .many in languages that have them. A key without a text is returned as it is. A
-// {place} is the box and the house, as Place names them.
+// Translate returns the message for key with its {name} placeholders filled in from pairs, which
+// alternates names and values. It returns the key itself if there is no such message.
+//
+// A pair named n selects the plural form: "key.one" for 1 and "key" for all other numbers. The
+// suffixes .zero, .two, .few and .many work the same way in languages that have those forms. The
+// placeholder {place} stands for the box and house values, formatted by [Translator.FormatPlace].
 func (tr *Translator) Translate(key string, pairs ...any) string {
 	args := make([]string, 0, 8)
 	count := noCount
@@ -180,7 +189,8 @@ func toString(value any) string {
 	return fmt.Sprint(value)
 }
 
-// expandPlaceholders puts values in the place of their {names}. Braces in a value, and around other names, stay.
+// expandPlaceholders replaces each {name} in text with its value from args, which alternates names
+// and values. Braces inside a value and around unknown names are left unchanged.
 func expandPlaceholders(text string, args []string) string {
 	var b strings.Builder
 	for len(args) > 0 {
@@ -214,8 +224,8 @@ func lookupArg(args []string, name string) (value string, ok bool) {
 	return "", false
 }
 
-// FormatPlace names a box and its house. The only box of a house bears its name, which is then
-// said once; without a box the house is meant.
+// FormatPlace names a box and its house. It returns only the house if box is empty, or if the box
+// has the name of its house, as the only box of a house does.
 func (tr *Translator) FormatPlace(box, house string) string {
 	if box == "" || box == house {
 		return house
@@ -223,7 +233,7 @@ func (tr *Translator) FormatPlace(box, house string) string {
 	return tr.Translate("place", "box", box, "house", house)
 }
 
-// FormatWaitTime tells a short time: "20 seconds", "3 minutes".
+// FormatWaitTime formats a short waiting time, rounded up, such as "20 seconds" or "3 minutes".
 func (tr *Translator) FormatWaitTime(d time.Duration) string {
 	if d <= 90*time.Second {
 		return tr.Translate("seconds", "n", max(1, int((d+time.Second-1)/time.Second)))
@@ -231,7 +241,7 @@ func (tr *Translator) FormatWaitTime(d time.Duration) string {
 	return tr.Translate("minutes", "n", int((d+time.Minute-1)/time.Minute))
 }
 
-// ForLanguage returns the language of a code, nil when there is none.
+// ForLanguage returns the translator for a language code, or nil if there is none.
 func ForLanguage(lang string) *Translator {
 	for _, tr := range loadLanguages() {
 		if tr.lang == lang {
@@ -241,21 +251,22 @@ func ForLanguage(lang string) *Translator {
 	return nil
 }
 
-// ForCountry returns the language of most people in a country of two letters, English for all
-// countries whose language is none of ours.
+// ForCountry returns the translator for the most common language of a country, which is given by
+// its two-letter code. It returns English if that language is not available.
 func ForCountry(country string) *Translator {
 	base, _ := language.Make("und-" + country).Base()
 	return MatchAcceptLanguage(base.String(), loadLanguages())
 }
 
-// LanguageCookie is the name of that by which a browser keeps the language that was chosen in it.
+// LanguageCookie is the name of the cookie in which a browser stores the language that the user
+// chose.
 const LanguageCookie = "redhen_language"
 
-// ForRequest returns the language in which whoever sent a request is answered: the one that was
-// chosen in that browser, else what it likes best.
+// ForRequest returns the translator for the response to r. It uses the language cookie if there is
+// one, and otherwise the browser's preferred language.
 func ForRequest(r *http.Request) *Translator { return ForRequestAmong(r, Languages()) }
 
-// ForRequestAmong is For with fewer languages to choose from.
+// ForRequestAmong is like [ForRequest], but chooses only among the given languages.
 func ForRequestAmong(r *http.Request, available []*Translator) *Translator {
 	if c, err := r.Cookie(LanguageCookie); err == nil {
 		if i := slices.IndexFunc(available, func(tr *Translator) bool { return tr.lang == c.Value }); i >= 0 {
@@ -265,8 +276,9 @@ func ForRequestAmong(r *http.Request, available []*Translator) *Translator {
 	return MatchAcceptLanguage(r.Header.Get("Accept-Language"), available)
 }
 
-// MatchAcceptLanguage returns the language that a browser likes best, by its Accept-Language;
-// English when it names none of ours (RFC 9110 §12.5.4; weights are taken to fall).
+// MatchAcceptLanguage returns the available language that an Accept-Language header prefers (RFC
+// 9110 §12.5.4). It assumes that the header lists languages by descending weight. If none matches,
+// it returns the first available language, which is English in the result of [Languages].
 func MatchAcceptLanguage(accept string, available []*Translator) *Translator {
 	for _, part := range strings.Split(accept, ",") {
 		tag, _, _ := strings.Cut(strings.TrimSpace(part), ";")
@@ -282,12 +294,12 @@ func MatchAcceptLanguage(accept string, available []*Translator) *Translator {
 
 type contextKey struct{}
 
-// NewContext has what is said on behalf of ctx be said in w.
+// NewContext returns a copy of ctx that carries the translator.
 func NewContext(ctx context.Context, tr *Translator) context.Context {
 	return context.WithValue(ctx, contextKey{}, tr)
 }
 
-// FromContext returns the language of ctx, English when it has none.
+// FromContext returns the translator that ctx carries, or English if it has none.
 func FromContext(ctx context.Context) *Translator {
 	tr, _ := ctx.Value(contextKey{}).(*Translator)
 	return tr.orEnglish()

@@ -37,7 +37,8 @@ func TestParse_RejectsInvalidFiles(t *testing.T) {
 	}
 }
 
-// TestTranslate_PluralForms: each language has the forms for numbers that its people use, and no other's.
+// TestTranslate_PluralForms checks that each language uses its own plural forms and not those of
+// another language.
 func TestTranslate_PluralForms(t *testing.T) {
 	polish, err := Parse("pl", "hen = {n} kury\nhen.one = {n} kura\nhen.many = {n} kur\negg = {n} x")
 	if err != nil {
@@ -57,7 +58,8 @@ func TestTranslate_PluralForms(t *testing.T) {
 	}
 }
 
-// TestForCountry: a screen speaks as people do where it stands.
+// TestForCountry checks that a country selects its most common language, which is what the screen
+// of a box uses.
 func TestForCountry(t *testing.T) {
 	for country, want := range map[string]string{"DE": "de", "AT": "de", "CH": "de", "GB": "en", "JP": "en", "": "en", "??": "en"} {
 		if got := ForCountry(country).Lang(); got != want {
@@ -66,7 +68,7 @@ func TestForCountry(t *testing.T) {
 	}
 }
 
-// TestTranslator_GermanFormats: numbers, days and lists as people write them there.
+// TestTranslator_GermanFormats checks the German formats of numbers, dates and lists.
 func TestTranslator_GermanFormats(t *testing.T) {
 	tr := MatchAcceptLanguage("de-AT", Languages())
 	now := time.Date(2026, 12, 24, 21, 0, 0, 0, time.UTC)
@@ -85,7 +87,8 @@ func TestTranslator_GermanFormats(t *testing.T) {
 	}
 }
 
-// TestTranslator_FallbackAndSelection: what it lacks is said in English, and browsers choose it.
+// TestTranslator_FallbackAndSelection checks that missing messages fall back to English, and that a
+// browser can select a second language.
 func TestTranslator_FallbackAndSelection(t *testing.T) {
 	german, err := Parse("de", "undo = Rückgängig")
 	if err != nil {

@@ -14,10 +14,11 @@ import (
 	"testing"
 )
 
-// dynamicKeyPrefixes lists the beginnings of keys that are put together where they are said.
+// dynamicKeyPrefixes lists the prefixes of the message keys that callers build at run time.
 var dynamicKeyPrefixes = []string{"fault.", "way.", "diary.", "error.refused.", "domain.", "hosts.is.", "count.", "number.", "weekday.", "month.", "said.", "trouble.", "start.", "stuck.", "card.wrong.", "disk.wrong.", "system.", "wifi.trouble.", "wifi.wrong.", "install.", "bake.", "update.said.", "need.", "field.", "hint.", "code.", "pictures.", "marry.no.", "review.item.", "review.revoke.", "theft.own.", "credential."}
 
-// TestMessages_MatchUsage: every text that is asked for is there, and every text is asked for.
+// TestMessages_MatchUsage checks that every key that the code requests has a message, and that
+// every message is used.
 func TestMessages_MatchUsage(t *testing.T) {
 	tr := English()
 	requested, mentioned := scanMessageKeys(t)
@@ -38,8 +39,8 @@ func TestMessages_MatchUsage(t *testing.T) {
 	}
 }
 
-// scanMessageKeys finds the keys that pages and code of the appliance ask for, and all
-// that they mention.
+// scanMessageKeys scans the Go and HTML files of the appliance. It returns the message keys that
+// they request, and all strings in them that could be keys.
 func scanMessageKeys(t *testing.T) (requested, mentioned map[string]bool) {
 	t.Helper()
 	requested, mentioned = map[string]bool{}, map[string]bool{}
@@ -64,7 +65,8 @@ func scanMessageKeys(t *testing.T) (requested, mentioned map[string]bool) {
 	return requested, mentioned
 }
 
-// TestMessages_CoverErrorCodes: what lower layers only name is said here, each and no other.
+// TestMessages_CoverErrorCodes checks that every error code of a lower layer has a message, and
+// that there are no messages for unknown codes.
 func TestMessages_CoverErrorCodes(t *testing.T) {
 	for _, c := range []struct {
 		prefix, files, code string
@@ -92,7 +94,8 @@ func TestMessages_CoverErrorCodes(t *testing.T) {
 	}
 }
 
-// grepConstants finds the texts of constants in source files.
+// grepConstants returns the first submatch of every match of pattern in the source files that match
+// the glob files.
 func grepConstants(t *testing.T, files, pattern string) map[string]bool {
 	t.Helper()
 	all := map[string]bool{}
@@ -112,8 +115,8 @@ func grepConstants(t *testing.T, files, pattern string) map[string]bool {
 	return all
 }
 
-// TestPairingPictures_HaveUniqueNames: two people who compare pictures on the phone can say them, in every
-// language, and no two have the same name there.
+// TestPairingPictures_HaveUniqueNames checks that every pairing picture has a unique name in every
+// language, so that two users can compare pictures over the phone.
 func TestPairingPictures_HaveUniqueNames(t *testing.T) {
 	names := grepConstants(t, "../../provision/pair/words.go", `[^\x00-\x7F] ([a-z-]+)`)
 	for _, tr := range Languages() {

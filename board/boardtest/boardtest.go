@@ -1,4 +1,5 @@
-// Package boardtest has boards as trees of files, for tests without the hardware.
+// Package boardtest provides /sys and /proc fixtures of several boards, for tests that run without
+// the hardware.
 package boardtest
 
 import (
@@ -13,7 +14,7 @@ import (
 //go:embed trees/*.txt
 var fixtureFiles embed.FS
 
-// BoardNames lists the boards: pi3, pi4, pi5, zero2w, pc, vm.
+// BoardNames lists the available boards: pi3, pi4, pi5, zero2w, pc and vm.
 func BoardNames() (names []string) {
 	entries, err := fixtureFiles.ReadDir("trees")
 	if err != nil {
@@ -25,8 +26,8 @@ func BoardNames() (names []string) {
 	return names
 }
 
-// NewFS returns a fresh copy of a board's /sys and /proc, rooted at /, to be changed
-// as a test needs it. It panics on a name that is not in Names.
+// NewFS returns a fresh copy of a board's /sys and /proc, rooted at /. The test may modify the
+// copy. It panics if name is not in BoardNames.
 func NewFS(name string) fstest.MapFS {
 	b, err := fixtureFiles.ReadFile("trees/" + name + ".txt")
 	if err != nil {
@@ -39,13 +40,14 @@ func NewFS(name string) fstest.MapFS {
 	return m
 }
 
-// SetFile replaces the content of a file, or makes it.
+// SetFile creates a file or replaces its content.
 func SetFile(m fstest.MapFS, name, content string) {
 	m[name] = &fstest.MapFile{Data: []byte(content), Mode: 0o444}
 }
 
-// parseFixture reads lines of the forms "path: content", "path -> target of a link" and
-// "path:" followed by indented lines. \0 stands for a zero byte, # begins a comment.
+// parseFixture parses a fixture file. A line has the form "path: content", "path -> symlink
+// target", or "path:" followed by indented lines of content. \0 stands for a NUL byte, and # starts
+// a comment.
 func parseFixture(text string) (fstest.MapFS, error) {
 	m := fstest.MapFS{}
 	var multilinePath string

@@ -1,4 +1,5 @@
-// Package clock tells the time by the clocks of friends, and sets that of a box, which has no chip that keeps it.
+// Package clock derives the current time from the clocks of peer boxes. It also sets the system
+// clock of a box that has no real-time clock (RTC).
 package clock
 
 import (
@@ -8,7 +9,7 @@ import (
 	"time"
 )
 
-// Set sets the clock of this computer.
+// Set sets the system clock.
 func Set(t time.Time) error {
 	tv := syscall.NsecToTimeval(t.UnixNano())
 	if err := syscall.Settimeofday(&tv); err != nil {
@@ -18,19 +19,23 @@ func Set(t time.Time) error {
 }
 
 const (
-	// MaxSkew is how far a clock may be behind: an answer of a friend is seconds old.
+	// MaxSkew is how far a clock may lag before it counts as wrong. It allows for a peer's reading
+	// being some seconds old.
 	MaxSkew = 2 * time.Minute
-	// maxForwardJump bounds how far a clock is set ahead: nobody keeps a box in a drawer for longer.
+	// maxForwardJump limits how far a clock is set forward. Nobody leaves a box switched off for
+	// longer.
 	maxForwardJump = 10 * 365 * 24 * time.Hour
-	// MinValidUnixTime is 1 January 2026, in seconds since 1970. No box is older: a clock that shows less
-	// was never set.
+	// MinValidUnixTime is 1 January 2026 as a Unix time. No box is older, so a clock that shows an
+	// earlier time was never set.
 	MinValidUnixTime = 1767225600
 )
 
-// CheckBehind tells what time it is, from the clocks of friends, where a clock is behind them.
-// The middle one counts, of two in the middle the earlier: a single wrong clock among three decides nothing. A clock
-// without a chip is never ahead, as it went on from a time that had been; so it is never
-// set back.
+// CheckBehind returns the time according to the peers' clocks, and reports whether now is behind
+// it. It uses the median, and the earlier of two middle values, so one wrong clock out of three has
+// no effect.
+//
+// A clock without an RTC resumes from a time in the past and is never ahead. CheckBehind therefore
+// never asks for a clock to be set back.
 func CheckBehind(now time.Time, peerTimes []time.Time) (peerTime time.Time, behind bool) {
 	peerTime, valid := medianTime(peerTimes)
 	if len(valid) == 0 {
@@ -43,8 +48,9 @@ func CheckBehind(now time.Time, peerTimes []time.Time) (peerTime time.Time, behi
 	return peerTime, peerTime.Sub(now) > MaxSkew && peerTime.Sub(earliestPossible) < maxForwardJump
 }
 
-// MajorityTime tells what time it is without setting a clock: now, unless that was never set, or
-// most of all clocks agree on another time. Of two that differ neither gives way.
+// MajorityTime returns the best estimate of the time without setting any clock. The estimate is
+// now, unless the local clock was never set or a majority of all clocks agree on another time. If
+// there are only two clocks and they differ, each box keeps its own time.
 func MajorityTime(now time.Time, peerTimes []time.Time) time.Time {
 	median, valid := medianTime(append([]time.Time{now}, peerTimes...))
 	differs := func(t time.Time) bool { return t.Sub(median).Abs() > MaxSkew }
@@ -54,7 +60,8 @@ func MajorityTime(now time.Time, peerTimes []time.Time) time.Time {
 	return now
 }
 
-// medianTime returns the clocks that were ever set, and the middle one of them, of two the earlier.
+// medianTime returns the median of the clocks that were ever set, and those clocks. Of two middle
+// values it returns the earlier.
 func medianTime(clocks []time.Time) (mid time.Time, valid []time.Time) {
 	valid = slices.DeleteFunc(slices.Clone(clocks), func(t time.Time) bool { return t.Unix() < MinValidUnixTime })
 	if len(valid) == 0 {
@@ -64,19 +71,22 @@ func medianTime(clocks []time.Time) (mid time.Time, valid []time.Time) {
 	return valid[(len(valid)-1)/2], valid
 }
 
-// PeerSyncer keeps a clock from staying behind those of friends, until somebody else sets it: that
-// is the internet, which knows better. Else two boxes would hand a wrong time to and fro for ever.
-// Now and Set are needed.
+// PeerSyncer sets the local clock forward whenever it lags behind the peers' clocks. It stops for
+// good once something else sets the clock, because that is time from the internet, which is more
+// reliable. Otherwise two boxes could pass a wrong time back and forth forever.
+//
+// Now and Set are required.
 type PeerSyncer struct {
 	Now func() time.Time
 	Set func(time.Time) error
 
-	lastReading   time.Time // by the clock at the last look
-	lastCheckedAt time.Time // when that was, for the time that has run since
-	setExternally bool      // somebody else has set it
+	lastReading   time.Time // the clock's reading at the last check
+	lastCheckedAt time.Time // when that check was, for measuring the elapsed time
+	setExternally bool      // something else has set the clock
 }
 
-// Sync looks at the clock, and reports whether it had to be set; see Behind.
+// Sync checks the clock and sets it if it is behind the peers. It reports whether the clock had to
+// be set. See CheckBehind.
 func (f *PeerSyncer) Sync(peerTimes []time.Time) (behind bool, err error) {
 	now := f.Now().Round(0)
 	f.setExternally = f.setExternally || !f.lastCheckedAt.IsZero() && (now.Sub(f.lastReading)-time.Since(f.lastCheckedAt)).Abs() > MaxSkew/2

@@ -9,8 +9,8 @@ func TestCheckBehind_UsesMedianAndNeverGoesBack(t *testing.T) {
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	const day = 24 * time.Hour
 	for name, c := range map[string]struct {
-		peers []time.Duration // ahead of now
-		want  time.Duration   // 0: nothing is set
+		peers []time.Duration // how far each peer is ahead of now
+		want  time.Duration   // 0 means that the clock is not set
 	}{
 		"nobody":              {nil, 0},
 		"one":                 {[]time.Duration{day}, day},
@@ -32,7 +32,7 @@ func TestCheckBehind_UsesMedianAndNeverGoesBack(t *testing.T) {
 	}
 }
 
-// TestCheckBehind_UnsetClock: a board without a chip begins in 1970, or at the time of its release.
+// A board without an RTC boots in 1970, or at the time of its release.
 func TestCheckBehind_UnsetClock(t *testing.T) {
 	right := time.Date(2031, 3, 1, 12, 0, 0, 0, time.UTC)
 	for _, now := range []time.Time{time.Unix(9, 0), time.Date(2001, 9, 9, 0, 0, 0, 0, time.UTC)} {
@@ -49,7 +49,7 @@ func TestCheckBehind_UnsetClock(t *testing.T) {
 }
 
 func TestMajorityTime(t *testing.T) {
-	for _, years := range [][]int{ // the agreed one, the own, those of friends
+	for _, years := range [][]int{ // expected result, local clock, peer clocks
 		{1970, 1970}, {1970, 1970, 2000}, {2030, 1970, 2030}, {2030, 1970, 2040, 2030}, {2030, 2030, 1970, 1970},
 		{2030, 2030, 2040}, {2030, 2030, 2027}, {2030, 2040, 2030, 2030}, {2030, 2027, 2030, 2030, 1970},
 		{2030, 2030, 2035, 2040}, {2030, 2030, 2030, 2027, 2027},

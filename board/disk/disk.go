@@ -1,5 +1,5 @@
-// Package disk tells of the disks of a box, from sysfs: what they are, how worn,
-// how often they failed, and which of them holds the data.
+// Package disk reads information about a box's disks from sysfs: their type, their wear, their
+// error counts, and which disk holds the data.
 package disk
 
 import (
@@ -11,91 +11,92 @@ import (
 	"time"
 )
 
-// Kind is how a disk is attached; what matters for how long it lasts.
+// Kind is the way a disk is attached, which indicates how long the disk will last.
 type Kind uint8
 
-// Kinds of disks.
+// The kinds of disk.
 const (
-	OtherKind   Kind = iota
-	SDCard           // SD or microSD card
-	EMMC             // soldered flash
-	USBStick         // USB flash stick, or a card in a USB reader
-	USBDisk          // disk in a USB case
-	SATA             // SATA or SCSI disk
-	NVMe             // NVMe disk
-	VirtualDisk      // disk of a virtual machine
+	OtherKind Kind = iota
+	SDCard         // SD or microSD card
+	EMMC           // soldered flash
+	USBStick       // USB flash drive, or an SD card in a USB reader
+	USBDisk        // disk in a USB enclosure
+	SATA           // SATA or SCSI disk
+	NVMe
+	VirtualDisk // disk of a virtual machine
 )
 
-// String returns the name of the constant in lower case.
+// String returns a short lower-case name of the kind, such as "nvme".
 func (k Kind) String() string {
 	return [...]string{"other", "card", "emmc", "stick", "usb", "sata", "nvme", "virtual"}[min(k, VirtualDisk)]
 }
 
-// Disk is one disk. Texts and numbers that the kernel does not tell are zero.
+// Disk describes one disk. Values that the kernel does not report are zero.
 type Disk struct {
-	Name            string // "mmcblk0"
+	Name            string // kernel name, such as "mmcblk0"
 	Kind            Kind
 	Model           string
 	Serial          string
-	ManufactureDate string // month of make, "03/2024"; cards only
+	ManufactureDate string // such as "03/2024"; SD cards and eMMC only
 	Size            int64  // bytes
-	Block           int64  // bytes of the piece that it counts in: 512, on a few disks 4096
-	ReadOnly        bool   // refuses writes as a whole: locked, or worn out
+	Block           int64  // logical block size in bytes: 512, or 4096 on a few disks
+	ReadOnly        bool   // the whole disk rejects writes because it is locked or worn out
 	Removable       bool
-	Rotational      bool // a disk with platters
+	Rotational      bool // a hard disk with platters
 	Wear            Wear
 	Errors          ErrorCount
 	Traffic         IOStats
-	Parts           []Partition // by number
+	Parts           []Partition // partitions, sorted by number
 }
 
-// Partition is one partition.
+// Partition describes one partition of a disk.
 type Partition struct {
-	Name        string // "mmcblk0p4"
+	Name        string // kernel name, such as "mmcblk0p4"
 	Number      int
-	Label       string // what the partition table calls it
-	StartOffset int64  // byte on the disk
+	Label       string // name in the partition table
+	StartOffset int64  // byte offset on the disk
 	Size        int64  // bytes
 }
 
-// Wear is what a disk says of its own wear (JEDEC eMMC 5.0, EXT_CSD). SD cards do not
-// say; of NVMe and SATA disks sysfs does not tell.
+// Wear is the wear that a disk reports about itself (JEDEC eMMC 5.0, EXT_CSD). SD cards do not
+// report wear, and sysfs does not expose it for NVMe and SATA disks.
 type Wear struct {
 	Known       bool
-	PercentUsed int // per cent of the planned life that is surely used, 0–100: the worse of the two kinds of cells
+	PercentUsed int // lower bound of the rated life used, 0–100, for the more worn of the two cell types
 	Reserve     ReserveState
-	WornOut     bool // the planned life is over
+	WornOut     bool // the rated life is exceeded
 }
 
-// ReserveState is what is left of an eMMC's reserve.
+// ReserveState indicates how many of an eMMC's reserve blocks are left.
 type ReserveState uint8
 
-// States of the reserve.
+// The states of the reserve blocks.
 const (
 	ReserveUnknown ReserveState = iota
 	ReserveNormal
-	ReserveWarning // 80 per cent are used
-	ReserveUrgent  // 90 per cent are used
+	ReserveWarning // 80 percent used
+	ReserveUrgent  // 90 percent used
 )
 
-// ErrorCount counts failed commands since the start of the box.
+// ErrorCount counts a disk's failed commands since boot.
 type ErrorCount struct {
-	Known          bool  // the kernel counts for SCSI, SATA and USB disks only
+	Known          bool  // the kernel counts only for SCSI, SATA and USB disks
 	FailedCommands int64 // commands that ended with an error
 }
 
-// IOStats is what a disk did since the start of the box.
+// IOStats holds a disk's I/O statistics since boot.
 type IOStats struct {
-	Reads, Writes, Flushes  int64         // requests
-	ReadBytes, WrittenBytes int64         // bytes
-	WriteTime, FlushTime    time.Duration // sums over all requests
+	Reads, Writes, Flushes  int64 // number of requests
+	ReadBytes, WrittenBytes int64
+	WriteTime, FlushTime    time.Duration // totals over all requests
 }
 
-// sectorSize is the unit of sizes in sysfs, whatever the disk's own is.
+// sectorSize is the unit of sizes in sysfs, in bytes. It does not depend on the disk's own sector
+// size.
 const sectorSize = 512
 
-// List returns the disks in sys/block of a file system rooted at /, by name. Loop
-// devices, RAM disks and the boot areas of an eMMC are left out.
+// List returns the disks in sys/block of a file system rooted at /, sorted by name. It omits loop
+// devices, RAM disks and the boot areas of an eMMC.
 func List(fsys fs.FS) []Disk {
 	entries, err := fs.ReadDir(fsys, "sys/block")
 	if err != nil {
@@ -131,7 +132,7 @@ func readDisk(fsys fs.FS, name string) (Disk, bool) {
 		Parts:      readPartitions(fsys, dir),
 	}
 	if d.Size == 0 {
-		return Disk{}, false // a reader without a card
+		return Disk{}, false // an empty card reader
 	}
 	d.Kind = detectKind(fsys, dir, devicePath, d.Removable)
 	d.readDeviceInfo(fsys, dir+"/device")
@@ -163,6 +164,8 @@ func detectKind(fsys fs.FS, dir, devicePath string, removable bool) Kind {
 	return OtherKind
 }
 
+// readDeviceInfo fills in the model, the serial number and the health data from the disk's device
+// directory in sysfs.
 func (d *Disk) readDeviceInfo(fsys fs.FS, dir string) {
 	d.Serial = readText(fsys, dir+"/serial")
 	switch d.Kind {
@@ -177,14 +180,17 @@ func (d *Disk) readDeviceInfo(fsys fs.FS, dir string) {
 		}
 		d.Model = strings.TrimSpace(vendor + " " + readText(fsys, dir+"/model"))
 		if s := readText(fsys, dir+"/ioerr_cnt"); s != "" {
-			n, err := strconv.ParseInt(s, 0, 64) // "0x1f"
+			n, err := strconv.ParseInt(s, 0, 64) // such as "0x1f"
 			d.Errors = ErrorCount{Known: err == nil, FailedCommands: n}
 		}
 	}
 }
 
-// parseWear reads "0x01 0x02" (types A and B; n is up to n × 10 per cent used, 0x0b is
-// over) and "0x01" (1 normal, 2 warning, 3 urgent). 0 is not defined.
+// parseWear parses the sysfs values life_time and pre_eol_info.
+//
+// life_time looks like "0x01 0x02", for the cell types A and B. A value n means that up to n × 10
+// percent is used, and 0x0b means that the rated life is exceeded. pre_eol_info looks like "0x01",
+// where 1 is normal, 2 is a warning and 3 is urgent. In both, 0 means undefined.
 func parseWear(lifeTime, preEOLInfo string) (l Wear) {
 	for _, f := range strings.Fields(lifeTime) {
 		n, err := strconv.ParseUint(f, 0, 8)
@@ -202,8 +208,8 @@ func parseWear(lifeTime, preEOLInfo string) (l Wear) {
 	return l
 }
 
-// readIOStats reads the stat file (Documentation/ABI/stable/sysfs-block). Kernels before
-// 5.5 do not count flushes.
+// readIOStats parses a disk's stat file (Documentation/ABI/stable/sysfs-block). Kernels before 5.5
+// do not count flushes.
 func readIOStats(fsys fs.FS, dir string) (t IOStats) {
 	var n [17]int64
 	for i, f := range strings.Fields(readText(fsys, dir+"/stat")) {
@@ -233,7 +239,7 @@ func readPartitions(fsys fs.FS, dir string) (all []Partition) {
 	return all
 }
 
-// partitionLabel finds the name of a partition among what the kernel tells of it.
+// partitionLabel extracts a partition's name from the content of its uevent file.
 func partitionLabel(uevent string) string {
 	for line := range strings.Lines(uevent) {
 		if name, ok := strings.CutPrefix(line, "PARTNAME="); ok {
@@ -243,10 +249,10 @@ func partitionLabel(uevent string) string {
 	return ""
 }
 
-// BestForData returns the disk that data is best kept on: of at least min bytes, writable,
-// by how long its kind lasts and then by size. A USB disk
-// comes before the card that the box starts from; a stick does not, it is no better
-// than a card.
+// BestForData returns the disk that is best suited for storing data. The disk must have at least
+// minSize bytes, be writable and be within its rated life. Disks are ranked by the durability of
+// their kind, and then by size. A USB disk ranks above the SD card that the box boots from. A USB
+// stick does not, because it is no better than an SD card.
 func BestForData(disks []Disk, minSize int64) (best Disk, ok bool) {
 	for _, d := range disks {
 		if d.Size < minSize || d.ReadOnly || d.Wear.WornOut {
@@ -259,12 +265,13 @@ func BestForData(disks []Disk, minSize int64) (best Disk, ok bool) {
 	return best, ok
 }
 
+// durabilityRank returns a higher number for kinds of disk that last longer.
 func durabilityRank(k Kind) int {
 	return [...]int{OtherKind: 0, USBStick: 1, SDCard: 2, EMMC: 3, USBDisk: 4, VirtualDisk: 4, SATA: 5, NVMe: 6}[min(k, VirtualDisk)]
 }
 
-// readText returns the content of a small file without blanks at its ends; empty when it
-// cannot be read.
+// readText returns the content of a small file without leading and trailing white space. It returns
+// "" if the file cannot be read.
 func readText(fsys fs.FS, name string) string {
 	b, err := fs.ReadFile(fsys, name)
 	if err != nil || len(b) > 4096 {
@@ -273,6 +280,7 @@ func readText(fsys fs.FS, name string) string {
 	return strings.Trim(string(b), " \t\n\x00")
 }
 
+// readInt parses a file as a non-negative decimal integer. It returns 0 on any error.
 func readInt(fsys fs.FS, name string) int64 {
 	n, err := strconv.ParseInt(readText(fsys, name), 10, 64)
 	if err != nil || n < 0 {

@@ -54,7 +54,7 @@ func TestList_ReadsIOStatsAndPartitions(t *testing.T) {
 	if len(d.Parts) != 4 || d.Parts[3] != (disk.Partition{Name: "mmcblk0p4", Number: 4, StartOffset: 2629632 * 512, Size: 59703296 * 512}) {
 		t.Errorf("got %+v", d.Parts)
 	}
-	pc := disk.List(boardtest.NewFS("pc"))[1] // a kernel of 11 fields
+	pc := disk.List(boardtest.NewFS("pc"))[1] // an older kernel, whose stat file has 11 fields
 	if pc.Traffic.Flushes != 0 || pc.Traffic.Writes != 21921 {
 		t.Errorf("got %+v", pc.Traffic)
 	}
@@ -133,7 +133,7 @@ func TestVolumeOf_DirectoryNotOnDisk(t *testing.T) {
 	}
 }
 
-// Of two mounts at one place, the later hides the earlier.
+// If two mounts share a mount point, the later one hides the earlier one.
 func TestVolumeOf_UsesLastMount(t *testing.T) {
 	m := boardtest.NewFS("pi4")
 	boardtest.SetFile(m, "proc/self/mountinfo", string(m["proc/self/mountinfo"].Data)+"31 1 179:4 / /perm rw,relatime - ext4 /dev/mmcblk0p4 rw\n")

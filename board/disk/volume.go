@@ -12,19 +12,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ErrNoDisk says that a folder is on no disk: in memory, on the network, on several.
+// ErrNoDisk means that a directory is not on a single local disk. It may be in memory, on the
+// network or spread over several disks.
 var ErrNoDisk = errors.New("not on a disk")
 
-// Usage is the room of a file system, in bytes.
+// Usage is the size and free space of a file system, in bytes.
 type Usage struct {
 	Size       int64
 	Used       int64
-	Available  int64 // for programs; less than Size-Used, as some is held back
-	FreeInodes int64 // files and folders that could still be made; 0 where there is no limit
+	Available  int64 // free for programs; less than Size-Used because some space is reserved
+	FreeInodes int64 // files and directories that can still be created; 0 if there is no limit
 	ReadOnly   bool
 }
 
-// UsageOf asks the kernel for the room where a folder is.
+// UsageOf returns the usage of the file system that contains dir.
 func UsageOf(dir string) (Usage, error) {
 	var s unix.Statfs_t
 	if err := unix.Statfs(dir, &s); err != nil {
@@ -37,27 +38,27 @@ func UsageOf(dir string) (Usage, error) {
 	}, nil
 }
 
-// Volume is the file system that a folder is on.
+// Volume describes a mounted file system and the disk that it is on.
 type Volume struct {
-	MountPoint string // where it is mounted
-	FileSystem string // "ext4"
-	Device     string // "mmcblk0p4", or a whole disk
-	ReadOnly   bool   // mounted so, or made so by the kernel after an error
+	MountPoint string
+	FileSystem string // such as "ext4"
+	Device     string // a partition such as "mmcblk0p4", or a whole disk
+	ReadOnly   bool   // mounted read-only, or remounted so by the kernel after an error
 	Disk       Disk
 	Health     FileSystemHealth
 }
 
-// FileSystemHealth is what ext4 keeps about itself, on the disk: it survives restarts.
+// FileSystemHealth holds the counters that ext4 stores on the disk. They survive reboots.
 type FileSystemHealth struct {
 	Known         bool
-	Errors        int64 // found since the last check of the file system
+	Errors        int64 // errors found since the last file system check
 	LastErrorTime time.Time
-	BytesWritten  int64 // bytes, since the file system was made
+	BytesWritten  int64 // since the file system was created
 }
 
-// VolumeOf returns the volume that holds a folder, given by its absolute path; links in
-// it are not followed. fsys is rooted at /. The error is ErrNoDisk, or says that the
-// kernel's list cannot be read.
+// VolumeOf returns the volume that contains the directory with the absolute path dir. It does not
+// follow symbolic links in dir. fsys is rooted at /. The error either wraps ErrNoDisk or reports
+// that the kernel's mount table cannot be read.
 func VolumeOf(fsys fs.FS, dir string) (Volume, error) {
 	b, err := fs.ReadFile(fsys, "proc/self/mountinfo")
 	if err != nil {
@@ -84,15 +85,16 @@ func VolumeOf(fsys fs.FS, dir string) (Volume, error) {
 	return v, nil
 }
 
+// mountEntry is one line of /proc/self/mountinfo.
 type mountEntry struct {
-	device     string // "179:4"
+	device     string // major and minor number, such as "179:4"
 	mountPoint string
 	fsType     string
 	readOnly   bool
 }
 
-// findMount finds the mount that dir is under: of several over each other, the last
-// (Documentation/filesystems/proc.rst, 3.5).
+// findMount returns the mount that contains dir. If several are stacked on one mount point, it
+// returns the last (Documentation/filesystems/proc.rst, 3.5).
 func findMount(table, dir string) (best mountEntry, ok bool) {
 	for line := range strings.Lines(table) {
 		head, tail, found := strings.Cut(line, " - ")
@@ -118,7 +120,8 @@ func hasMountOption(options, want string) bool {
 	return false
 }
 
-// unescapeMountPath undoes the kernel's octal escapes of blanks.
+// unescapeMountPath decodes the octal escapes that the kernel uses for white space and backslashes
+// in a path.
 func unescapeMountPath(s string) string {
 	return strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`).Replace(s)
 }

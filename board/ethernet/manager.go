@@ -10,20 +10,20 @@ import (
 	"redhen/board/ifaddr"
 )
 
-// pollInterval is the pause between two looks at the ports.
+// pollInterval is how often the ports are checked.
 const pollInterval = time.Second
 
-// Config says what Keep works with. All fields are needed.
+// Config holds the dependencies of ManagePorts. All fields are required.
 type Config struct {
-	Root  fs.FS // rooted at /
+	Root  fs.FS // file system rooted at /
 	SetUp func(Port) error
-	// RunDHCP gets an address for a port, and keeps it until ctx ends.
+	// RunDHCP obtains an address for a port and holds it until ctx is done.
 	RunDHCP func(ctx context.Context, port string, priority ifaddr.RoutePriority) error
 	Logger  *slog.Logger
 }
 
-// ManagePorts switches each port on, and has it hold an address while it has a cable. It returns
-// when ctx has ended and all addresses are given up.
+// ManagePorts brings every port up and holds an address on it for as long as it has a cable. It
+// returns when ctx is done and all addresses are released.
 func ManagePorts(ctx context.Context, cfg Config) {
 	m := &portManager{Config: cfg, failureLogged: map[Port]bool{}}
 	defer m.reconcileLeases(ctx, nil)
@@ -43,22 +43,22 @@ func ManagePorts(ctx context.Context, cfg Config) {
 	}
 }
 
-// portManager is what Keep knows.
+// portManager is the state of ManagePorts.
 type portManager struct {
 	Config
 	leases        []portLease
-	failureLogged map[Port]bool // could not be switched on, which was told
+	failureLogged map[Port]bool // ports whose failure to come up was already logged
 }
 
-// portLease is an address that is being kept.
+// portLease is a running DHCP client that holds an address on one port.
 type portLease struct {
 	port     Port
 	priority ifaddr.RoutePriority
 	cancel   context.CancelFunc
-	done     chan struct{} // closed when the address is given up
+	done     chan struct{} // closed when the address is released
 }
 
-// bringUpPorts switches on the ports that are off, and reports whether there was one.
+// bringUpPorts brings up the ports that are down, and reports whether there were any.
 func (m *portManager) bringUpPorts(ports []Port) (anyDown bool) {
 	for _, p := range ports {
 		if p.IsUp {
@@ -73,7 +73,8 @@ func (m *portManager) bringUpPorts(ports []Port) (anyDown bool) {
 	return anyDown
 }
 
-// reconcileLeases has the leases be those of the ports with a cable. One that failed begins anew.
+// reconcileLeases starts and stops leases so that exactly the ports with a cable have one. It
+// restarts a lease that has failed.
 func (m *portManager) reconcileLeases(ctx context.Context, ports []Port) {
 	m.leases = slices.DeleteFunc(m.leases, func(l portLease) bool {
 		if slices.Contains(ports, l.port) {
@@ -100,7 +101,8 @@ func (l portLease) isDone() bool {
 	}
 }
 
-// startLease has an address got for a port, with the lowest rank that is free.
+// startLease starts to obtain an address for a port, with the lowest route priority value that is
+// not in use.
 func (m *portManager) startLease(ctx context.Context, p Port) {
 	leaseCtx, cancel := context.WithCancel(ctx)
 	l := portLease{port: p, cancel: cancel, done: make(chan struct{})}
@@ -109,7 +111,7 @@ func (m *portManager) startLease(ctx context.Context, p Port) {
 	}
 	m.leases = append(m.leases, l)
 	m.Logger.Info("cable in", "port", p.Name)
-	go func() { // ends with l.end
+	go func() { // exits after l.cancel
 		defer close(l.done)
 		defer cancel()
 		if err := m.RunDHCP(leaseCtx, p.Name, l.priority); err != nil {

@@ -17,22 +17,23 @@ import (
 	"redhen/board/ifaddr"
 )
 
-// fakeInterface is an interface of a machine.
+// fakeInterface is one network interface of a fakeMachine.
 type fakeInterface struct {
 	index          int
-	sysfsDirs      string // folders in /sys
+	sysfsDirs      string // its subdirectories in /sys, separated by spaces
 	isUp, hasCable bool
 }
 
 type priorityByPort = map[string]ifaddr.RoutePriority
 
-// fakeMachine is /sys as the kernel has it: a port that is off does not say whether it has a cable.
+// fakeMachine imitates the kernel's /sys. As in the kernel, a port that is down does not report
+// whether it has a cable.
 type fakeMachine struct {
-	mu           sync.Mutex // guards what follows
+	mu           sync.Mutex // guards the fields below
 	interfaces   map[string]*fakeInterface
 	activeLeases priorityByPort
 	leaseCount   int
-	nextLeaseErr error // of the next lease
+	nextLeaseErr error // returned by the next call of runDHCP
 }
 
 func (m *fakeMachine) withLock(fn func()) {
@@ -78,7 +79,7 @@ func (m *fakeMachine) runDHCP(ctx context.Context, port string, priority ifaddr.
 	return err
 }
 
-// Rule: just the ports that have a cable hold an address, each with a rank of its own.
+// Exactly the ports that have a cable hold an address, and each has a different route priority.
 func TestManagePorts_LeasesFollowCables(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := map[string]*fakeInterface{

@@ -1,5 +1,5 @@
-// Package ethernet keeps a box on the network by each port that has a cable, whenever port
-// and cable come.
+// Package ethernet keeps a box connected through every Ethernet port that has a cable. Ports and
+// cables may be plugged in at any time.
 package ethernet
 
 import (
@@ -13,36 +13,36 @@ import (
 	"github.com/vishvananda/netlink"
 )
 
-// Port is a socket for a network cable: on the board, on a card, or in a USB adapter.
+// Port is an Ethernet port on the board, on an expansion card or in a USB adapter.
 type Port struct {
-	Name       string // eth1, usb0
-	Index      int    // the kernel's; an adapter that is plugged in again has another
-	IsUp       bool   // switched on; before that it notices no cable
-	HasCarrier bool   // a cable is in it and leads somewhere
+	Name       string // interface name, such as eth1 or usb0
+	Index      int    // the kernel's interface index; changes when an adapter is plugged in again
+	IsUp       bool   // the interface is up; a port that is down cannot detect a cable
+	HasCarrier bool   // a cable is plugged in and connected at the other end
 }
 
-// ListPorts returns the ports by their names; root is rooted at /
+// ListPorts returns the Ethernet ports, sorted by name. root is a file system rooted at /
 // (linux/Documentation/ABI/testing/sysfs-class-net).
 func ListPorts(root fs.FS) (ports []Port) {
 	const dir = "sys/class/net"
-	all, _ := fs.ReadDir(root, dir) // without it there are none
+	all, _ := fs.ReadDir(root, dir) // without this directory there are no ports
 	for _, e := range all {
 		ifaceDir := path.Join(dir, e.Name())
 		has := func(name string) bool { _, err := fs.Stat(root, path.Join(ifaceDir, name)); return err == nil }
 		readInt := func(name string) int {
-			b, _ := fs.ReadFile(root, path.Join(ifaceDir, name)) // what cannot be read is 0, as the carrier of a port that is off
+			b, _ := fs.ReadFile(root, path.Join(ifaceDir, name)) // an unreadable value counts as 0, such as the carrier of a port that is down
 			n, _ := strconv.ParseInt(strings.TrimSpace(string(b)), 0, 32)
 			return int(n)
 		}
 		if !has("device") || has("phy80211") || has("wireless") {
-			continue // not of hardware, or a radio
+			continue // a virtual or Wi-Fi interface
 		}
 		ports = append(ports, Port{Name: e.Name(), Index: readInt("ifindex"), IsUp: readInt("flags")&syscall.IFF_UP != 0, HasCarrier: readInt("carrier") == 1})
 	}
 	return ports
 }
 
-// SetUp switches a port on.
+// SetUp brings the port's interface up.
 func SetUp(p Port) error {
 	if err := netlink.LinkSetUp(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: p.Index}}); err != nil {
 		return fmt.Errorf("switch on %s: %w", p.Name, err)

@@ -1,4 +1,4 @@
-// Package ifaddr gives a network interface its addresses, and takes them off.
+// Package ifaddr adds IP addresses to a network interface and removes them.
 package ifaddr
 
 import (
@@ -17,38 +17,43 @@ import (
 	"redhen/board/subprocess"
 )
 
-// RoutePriority orders the ways out of a box: the lowest is taken. No two interfaces have the same at
-// one time, since the routes of one would take the place of the other's.
+// RoutePriority orders the uplinks of a box. The uplink with the lowest value is used. No two
+// interfaces may have the same value at the same time, because the routes of one would replace
+// those of the other.
 type RoutePriority int
 
-// LowestPriority is the highest Rank. gokrazy's dhcp gives the routes of a link that fell the metric 1024.
+// LowestPriority is the highest RoutePriority value, which is used last. gokrazy's dhcp gives the
+// metric 1024 to the routes of a link that went down.
 const LowestPriority RoutePriority = 100
 
 const (
-	// routeMetricStep is what a Rank adds to the metric of routes: more than the program's own 1 to 5.
+	// routeMetricStep is how much each step of RoutePriority adds to the route metric. It exceeds
+	// the metrics 1 to 5 that the dhcp program uses itself.
 	routeMetricStep = 10
-	// dhcpRestartDelay is the pause before an address is asked for again.
+	// dhcpRestartDelay is the delay before the DHCP client is started again after it exits.
 	dhcpRestartDelay = time.Second
 )
 
-// RunDHCP gets an address for an interface by gokrazy's dhcp program, and keeps it until ctx
-// ends. Then it gives up all that the network gave, since the next may be another one.
+// RunDHCP runs gokrazy's dhcp program to obtain an address for an interface, and holds the address
+// until ctx is done. It then removes all addresses and routes that came from the network, because
+// the next network may be a different one.
 func RunDHCP(ctx context.Context, log *slog.Logger, program, iface string, priority RoutePriority) error {
 	err := subprocess.Supervise(ctx, log, dhcpRestartDelay, program, "-interface", iface, "-extra_route_priority", strconv.Itoa(int(priority)*routeMetricStep))
 	return errors.Join(err, ClearIPv4(iface), restartIPv6(iface))
 }
 
-// restartIPv6 has the kernel forget what routers announced, and ask anew when there is a
-// link. By itself it keeps addresses and routes on a port without a cable, and sends there.
+// restartIPv6 makes the kernel forget router advertisements and solicit new ones when the link is
+// up. Otherwise the kernel keeps the addresses and routes of a port without a cable, and keeps
+// sending there.
 func restartIPv6(iface string) error {
 	disablePath := path.Join("/proc/sys/net/ipv6/conf", iface, "disable_ipv6")
 	if b, err := os.ReadFile(disablePath); err != nil || strings.TrimSpace(string(b)) != "0" {
-		return nil // it has no IPv6
+		return nil // the interface has no IPv6
 	}
 	return errors.Join(os.WriteFile(disablePath, []byte("1"), 0), os.WriteFile(disablePath, []byte("0"), 0))
 }
 
-// ClearIPv4 takes all IPv4 addresses off an interface, and the routes with them.
+// ClearIPv4 removes all IPv4 addresses from an interface, which also removes their routes.
 func ClearIPv4(iface string) error {
 	link, err := netlink.LinkByName(iface)
 	if err != nil {
@@ -66,7 +71,7 @@ func ClearIPv4(iface string) error {
 	return nil
 }
 
-// Add gives an interface one more address, "192.168.77.1/24".
+// Add adds an address in CIDR notation, such as "192.168.77.1/24", to an interface.
 func Add(iface, address string) error {
 	link, err := netlink.LinkByName(iface)
 	if err != nil {

@@ -11,8 +11,9 @@ import (
 	"testing"
 )
 
-// enterNetworkNamespace moves the test's goroutine into a network namespace of its own, which ends with it:
-// its thread is never unlocked. Sockets that it opens and programs that it starts are in there.
+// enterNetworkNamespace moves the test's goroutine into a new network namespace. The goroutine's
+// thread is never unlocked, so the namespace ends with the goroutine. Sockets that the goroutine
+// opens and programs that it starts are in the namespace.
 func enterNetworkNamespace(t *testing.T) {
 	t.Helper()
 	if _, err := exec.LookPath("ip"); err != nil {
@@ -24,7 +25,7 @@ func enterNetworkNamespace(t *testing.T) {
 	}
 }
 
-// runIPCommands runs commands of ip(8), and returns what they say.
+// runIPCommands runs ip(8) commands and returns their output.
 func runIPCommands(t *testing.T, commands ...string) string {
 	t.Helper()
 	cmd := exec.Command("ip", "-batch", "-")
@@ -36,7 +37,8 @@ func runIPCommands(t *testing.T, commands ...string) string {
 	return string(out)
 }
 
-// Rule: nothing of a network stays when its lease has ended, and the interface is fit for the next.
+// When a lease ends, none of the network's addresses and routes remain, and the interface is ready
+// for the next network.
 func TestRunDHCP_RemovesAddressesAndRoutes(t *testing.T) {
 	enterNetworkNamespace(t)
 	runIPCommands(t, "link add lan type veth peer name port", "link set lan up", "link set port up")

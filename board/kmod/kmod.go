@@ -1,4 +1,4 @@
-// Package kmod loads drivers that are modules of the kernel, where no udev does.
+// Package kmod loads kernel modules on a system without udev.
 package kmod
 
 import (
@@ -12,15 +12,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// maxNameLen bounds the name of a module, in bytes (linux/module.h: MODULE_NAME_LEN).
+// maxNameLen is the maximum length of a module name, in bytes (linux/module.h: MODULE_NAME_LEN).
 const maxNameLen = 56
 
-// WifiModules are the drivers of the radios in Raspberry Pis: the common one, and its parts for
-// each maker's firmware, which it asks for by itself.
+// WifiModules returns the modules to load for the Wi-Fi chips of Raspberry Pis. The list has only
+// the common driver, which requests the modules for each vendor's firmware by itself.
 func WifiModules() []string { return []string{"brcmfmac"} }
 
-// Load loads a module of the running kernel, and before it those that it needs. The error
-// is fs.ErrNotExist when the kernel has no such module.
+// Load loads a module into the running kernel, after the modules that it depends on. The error is
+// fs.ErrNotExist if the kernel has no such module.
 func Load(name string) error {
 	var u unix.Utsname
 	if err := unix.Uname(&u); err != nil {
@@ -39,6 +39,7 @@ func Load(name string) error {
 	return nil
 }
 
+// loadModuleFile loads one module file. A module that is already loaded is not an error.
 func loadModuleFile(file string) error {
 	f, err := os.Open(file)
 	if err != nil {
@@ -51,8 +52,8 @@ func loadModuleFile(file string) error {
 	return nil
 }
 
-// resolveLoadOrder returns the files of a module and of what it needs, in the order in which they
-// are loaded (depmod(8): modules.dep).
+// resolveLoadOrder returns the files of a module and its dependencies, in the order in which they
+// must be loaded (depmod(8): modules.dep).
 func resolveLoadOrder(dir fs.FS, name string) ([]string, error) {
 	name = normalizeName(name)
 	if name == "" || len(name) > maxNameLen {
@@ -68,7 +69,7 @@ func resolveLoadOrder(dir fs.FS, name string) ([]string, error) {
 			continue
 		}
 		files := []string{file}
-		for _, dep := range strings.Fields(deps) { // the nearest first
+		for _, dep := range strings.Fields(deps) { // direct dependencies are listed first
 			files = append([]string{dep}, files...)
 		}
 		return files, nil
@@ -76,11 +77,11 @@ func resolveLoadOrder(dir fs.FS, name string) ([]string, error) {
 	return nil, fmt.Errorf("load %s: %w", name, fs.ErrNotExist)
 }
 
-// normalizeName is the name of a module as the kernel compares it.
+// normalizeName returns a module name in the form in which the kernel compares it.
 func normalizeName(name string) string { return strings.ReplaceAll(name, "-", "_") }
 
-// RunAsModprobe does what the kernel asks of its helper: "-q -- NAME", in the program that
-// Register named. It returns false when the arguments are others.
+// RunAsModprobe loads the module that the kernel requests when it runs the program given to
+// RegisterModprobe with the arguments "-q -- NAME". It returns false for any other arguments.
 func RunAsModprobe(args []string) (handled bool, err error) {
 	if len(args) != 3 || args[0] != "-q" || args[1] != "--" {
 		return false, nil
@@ -88,12 +89,13 @@ func RunAsModprobe(args []string) (handled bool, err error) {
 	return true, Load(args[2])
 }
 
-// RegisterModprobe has the kernel call a program for modules that it wants itself.
+// RegisterModprobe makes program the kernel's modprobe helper, which the kernel runs when it needs
+// a module.
 func RegisterModprobe(program string) error {
 	return os.WriteFile("/proc/sys/kernel/modprobe", []byte(program), 0o644)
 }
 
-// SetFirmwarePath has the kernel look for firmware in a folder before it looks in /lib/firmware
+// SetFirmwarePath makes the kernel search dir for firmware before /lib/firmware
 // (linux/Documentation/driver-api/firmware/fw_search_path.rst).
 func SetFirmwarePath(dir string) error {
 	return os.WriteFile("/sys/module/firmware_class/parameters/path", []byte(dir), 0o644)

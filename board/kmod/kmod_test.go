@@ -17,7 +17,8 @@ func fakeModulesDir() fstest.MapFS {
 		"kernel/odd.txt: nothing\nno colon\n")}}
 }
 
-// What a module needs comes before it, the farthest first; the kernel writes _ for -.
+// Dependencies come before the module, the most indirect one first. The kernel treats - and _ in a
+// name alike.
 func TestResolveLoadOrder(t *testing.T) {
 	for _, name := range []string{"brcmfmac-cyw", "brcmfmac_cyw"} {
 		got, err := resolveLoadOrder(fakeModulesDir(), name)

@@ -7,7 +7,7 @@ import (
 	"redhen/board/boardtest"
 )
 
-// Rule: only a display that the kernel knows to be connected counts.
+// A display counts only if the kernel reports it as connected.
 func TestIsDisplayConnected(t *testing.T) {
 	const (
 		intel = "sys/devices/pci0000:00/0000:00:02.0/drm/card0/card0-HDMI-A-1/status"
@@ -27,8 +27,8 @@ func TestIsDisplayConnected(t *testing.T) {
 		{"pc", intel, "connected\n", true},
 		{"pc", intel, "disconnected\n", false},
 		{"pc", intel, "unknown\n", false},
-		{"pc", other, "connected\n", false}, // the screen is drawn on the first chip
-		{"pi3", pi, "connected\n", true},    // its driver was woken
+		{"pc", other, "connected\n", false}, // the framebuffer belongs to the first graphics chip
+		{"pi3", pi, "connected\n", true},    // the Pi's graphics driver is enabled
 	} {
 		tree := boardtest.NewFS(c.board)
 		boardtest.SetFile(tree, c.connector, c.status)

@@ -10,19 +10,21 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// PixelFormat is how a framebuffer has its pixels.
+// PixelFormat describes the pixel layout of a framebuffer.
 type PixelFormat struct {
 	Width, Height    int // in pixels
-	Stride           int // bytes of a row
-	BitsPerPixel     int // of a pixel: 16, 24 or 32
-	StartOffset      int // byte of the first pixel that is seen
+	Stride           int // bytes per row
+	BitsPerPixel     int // 16, 24 or 32
+	StartOffset      int // byte offset of the first visible pixel
 	Red, Green, Blue ColorChannel
 }
 
-// ColorChannel is where in a pixel, read as a little-endian number, a colour has its bits.
+// ColorChannel is the position of a colour channel's bits within a pixel, where the pixel is read
+// as a little-endian number.
 type ColorChannel struct{ Offset, Length int }
 
-// ErrUnsupportedPixelFormat says that a screen has pixels of a kind that is not known here.
+// ErrUnsupportedPixelFormat means that the framebuffer has a pixel format that this package does
+// not support.
 var ErrUnsupportedPixelFormat = errors.New("the screen has pixels of an unknown kind")
 
 func (f PixelFormat) validate() error {
@@ -37,7 +39,7 @@ func (f PixelFormat) validate() error {
 	return nil
 }
 
-// EncodeRow returns row y of a picture in the format; beyond the picture it is black.
+// EncodeRow returns row y of img in this format. Pixels outside img are black.
 func (f PixelFormat) EncodeRow(img *image.RGBA, y int) []byte {
 	size := f.BitsPerPixel / 8
 	row := make([]byte, f.Width*size)
@@ -54,17 +56,18 @@ func (f PixelFormat) EncodeRow(img *image.RGBA, y int) []byte {
 	return row
 }
 
-// pack moves the high bits of a colour to their place.
+// pack shifts the high bits of an 8-bit colour value to the channel's position in the pixel.
 func (c ColorChannel) pack(v byte) uint32 { return uint32(v>>(8-c.Length)) << c.Offset }
 
-// Framebuffer is the framebuffer of a screen.
+// Framebuffer is the open Linux framebuffer of a screen.
 type Framebuffer struct {
 	file    *os.File
-	console *os.File // nil: not ours
+	console *os.File // nil if the console could not be opened
 	format  PixelFormat
 }
 
-// The kernel's structures and requests (linux/fb.h, linux/kd.h).
+// The kernel's ioctl requests and console modes (linux/fb.h, linux/kd.h). The types below mirror
+// the kernel's structures.
 const (
 	ioctlGetVarScreenInfo, ioctlGetFixScreenInfo = 0x4600, 0x4602
 	ioctlSetConsoleMode                          = 0x4B3A
@@ -89,7 +92,7 @@ type fbFixScreenInfo struct {
 	unusedFields                      [64]byte
 }
 
-// OpenFramebuffer opens the first screen, and has the kernel's own console keep off it. The
+// OpenFramebuffer opens the first screen and stops the kernel's console from drawing on it. The
 // error is os.ErrNotExist on a box without a screen.
 func OpenFramebuffer() (*Framebuffer, error) {
 	file, err := os.OpenFile("/dev/fb0", os.O_RDWR, 0)
@@ -102,7 +105,7 @@ func OpenFramebuffer() (*Framebuffer, error) {
 		return nil, fmt.Errorf("open the screen: %w", err)
 	}
 	if f.console, err = os.OpenFile("/dev/tty0", os.O_RDWR, 0); err == nil {
-		// Where there is no console it draws nothing either.
+		// The error is ignored: if there is no console, it cannot draw either.
 		_ = unix.IoctlSetInt(int(f.console.Fd()), ioctlSetConsoleMode, consoleGraphicsMode)
 	}
 	return f, nil
@@ -125,10 +128,10 @@ func readPixelFormat(file *os.File) (PixelFormat, error) {
 	return f, f.validate()
 }
 
-// Size is that of the screen, in pixels.
+// Size returns the size of the screen in pixels.
 func (f *Framebuffer) Size() (width, height int) { return f.format.Width, f.format.Height }
 
-// Show puts a picture onto the screen.
+// Show draws img on the screen.
 func (f *Framebuffer) Show(img *image.RGBA) error {
 	for y := range f.format.Height {
 		if _, err := f.file.WriteAt(f.format.EncodeRow(img, y), int64(f.format.StartOffset+y*f.format.Stride)); err != nil {
@@ -138,10 +141,10 @@ func (f *Framebuffer) Show(img *image.RGBA) error {
 	return nil
 }
 
-// Close gives the screen back to the kernel's console.
+// Close returns the screen to the kernel's console.
 func (f *Framebuffer) Close() error {
 	if f.console != nil {
-		_ = unix.IoctlSetInt(int(f.console.Fd()), ioctlSetConsoleMode, consoleTextMode) // as when it was opened
+		_ = unix.IoctlSetInt(int(f.console.Fd()), ioctlSetConsoleMode, consoleTextMode) // the error is ignored, as in OpenFramebuffer
 		f.console.Close()
 	}
 	return f.file.Close()

@@ -54,7 +54,7 @@ func TestPixelFormat_RejectsInvalid(t *testing.T) {
 	}
 }
 
-// A file stands for the framebuffer: the kernel takes the same writes.
+// A regular file replaces the framebuffer here. The kernel's device accepts the same writes.
 func TestFramebuffer_WritesVisibleArea(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "fb")
 	file, err := os.Create(path)
@@ -62,7 +62,7 @@ func TestFramebuffer_WritesVisibleArea(t *testing.T) {
 		t.Fatal(err)
 	}
 	f := &Framebuffer{file: file, format: xrgbFormat(4, 3)}
-	f.format.Stride, f.format.StartOffset = 20, 20 // rows have a rest, and the screen shows the second page
+	f.format.Stride, f.format.StartOffset = 20, 20 // rows are padded, and the visible area starts at an offset
 	img := image.NewRGBA(image.Rect(0, 0, 3, 2))
 	img.SetRGBA(2, 1, color.RGBA{1, 2, 3, 0xff})
 	if err := f.Show(img); err != nil {
@@ -78,7 +78,7 @@ func TestFramebuffer_WritesVisibleArea(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := make([]byte, 20+2*20+16) // rows beyond the picture are black
+	want := make([]byte, 20+2*20+16) // rows below the image are black
 	copy(want[20+20+2*4:], []byte{3, 2, 1, 0})
 	if !bytes.Equal(got, want) {
 		t.Errorf("got %x\nwant %x", got, want)

@@ -11,19 +11,20 @@ import (
 	"strings"
 )
 
-// LEDState is what the activity light shows.
+// LEDState is a state that the activity LED can show.
 type LEDState uint8
 
-// The four states of the light, and none.
+// The four states of the LED, and LEDDefault.
 const (
-	LEDDefault      LEDState = iota // as the kernel would have it
+	LEDDefault      LEDState = iota // the kernel's original behaviour
 	LEDSafe                         // steady: everything is safe
-	LEDBusy                         // slow blinking: something is under way, wait
-	LEDActionNeeded                 // fast blinking: somebody has to do something
+	LEDBusy                         // slow blinking: work is in progress, so wait
+	LEDActionNeeded                 // fast blinking: a user must do something
 	LEDError                        // short flashes: something is wrong
 )
 
-// blinkTimes returns the times of a light that blinks, in milliseconds; zeros for one that does not.
+// blinkTimes returns how long the LED is on and off in this state, in milliseconds. Both are zero
+// if the LED does not blink.
 func (l LEDState) blinkTimes() (on, off int) {
 	switch l {
 	case LEDBusy:
@@ -36,22 +37,22 @@ func (l LEDState) blinkTimes() (on, off int) {
 	return 0, 0
 }
 
-// WritableFS is a folder of small files of the kernel.
+// WritableFS is a sysfs directory whose files can be read and written.
 type WritableFS interface {
 	fs.FS
-	// Write writes into a file that is there.
+	// Write writes content to an existing file.
 	Write(name, content string) error
 }
 
-// WritableDir is Files in a folder of the machine.
+// WritableDir implements WritableFS with the directory at this path.
 type WritableDir string
 
 var _ WritableFS = WritableDir("")
 
-// Open implements Files.
+// Open implements WritableFS.
 func (f WritableDir) Open(name string) (fs.File, error) { return os.DirFS(string(f)).Open(name) }
 
-// Write implements Files.
+// Write implements WritableFS.
 func (f WritableDir) Write(name, content string) error {
 	file, err := os.OpenFile(filepath.Join(string(f), filepath.FromSlash(name)), os.O_WRONLY, 0)
 	if err != nil {
@@ -61,14 +62,15 @@ func (f WritableDir) Write(name, content string) error {
 	return errors.Join(err, file.Close())
 }
 
-// ActivityLED is the activity light of a board.
+// ActivityLED is the activity LED of a board.
 type ActivityLED struct {
 	files           WritableFS
 	name            string
-	originalTrigger string // the trigger that it had
+	originalTrigger string // the trigger that was set when the LED was found
 }
 
-// FindActivityLED finds the activity light among /sys/class/leds; nil when there is none.
+// FindActivityLED finds the activity LED in leds, which is /sys/class/leds. It returns nil if there
+// is none.
 func FindActivityLED(leds WritableFS) *ActivityLED {
 	entries, err := fs.ReadDir(leds, ".")
 	if err != nil {
@@ -83,7 +85,8 @@ func FindActivityLED(leds WritableFS) *ActivityLED {
 	return nil
 }
 
-// currentTrigger is the one in brackets of the list that the kernel shows.
+// currentTrigger returns the LED's active trigger, which the kernel marks with brackets in the list
+// of triggers.
 func currentTrigger(leds WritableFS, name string) string {
 	b, err := fs.ReadFile(leds, name+"/trigger")
 	if err != nil {
@@ -97,7 +100,7 @@ func currentTrigger(leds WritableFS, name string) string {
 	return t
 }
 
-// Show has the light show a state.
+// Show sets the LED to a state.
 func (l *ActivityLED) Show(state LEDState) error {
 	steps := [][2]string{{"trigger", "none"}, {"brightness", l.maxBrightness()}}
 	if state == LEDDefault {

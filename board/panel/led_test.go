@@ -9,7 +9,7 @@ import (
 	"testing/fstest"
 )
 
-// fakeLEDDir is /sys/class/leds in memory; it notes what is written.
+// fakeLEDDir is an in-memory /sys/class/leds that records all writes.
 type fakeLEDDir struct {
 	fstest.MapFS
 	writes      []string
@@ -24,6 +24,7 @@ func (l *fakeLEDDir) Write(name, content string) error {
 	return nil
 }
 
+// newPiLEDs returns the LEDs of a Raspberry Pi whose activity LED has the given name.
 func newPiLEDs(name string) *fakeLEDDir {
 	return &fakeLEDDir{MapFS: fstest.MapFS{
 		name + "/trigger":        {Data: []byte("none kbd-scrolllock timer heartbeat [mmc0] default-on\n")},
@@ -66,7 +67,7 @@ func TestFindActivityLED(t *testing.T) {
 	if FindActivityLED(&fakeLEDDir{MapFS: fstest.MapFS{}}) != nil || FindActivityLED(WritableDir(filepath.Join(t.TempDir(), "missing"))) != nil {
 		t.Error("a light where there is none")
 	}
-	l := &fakeLEDDir{MapFS: fstest.MapFS{"led0/brightness": {Data: []byte("0\n")}}} // a kernel that tells little
+	l := &fakeLEDDir{MapFS: fstest.MapFS{"led0/brightness": {Data: []byte("0\n")}}} // a kernel that exposes few attributes
 	if err := FindActivityLED(l).Show(LEDSafe); err != nil || fmt.Sprint(l.writes) != "[led0/trigger=none led0/brightness=1]" {
 		t.Errorf("wrote %v, %v", l.writes, err)
 	}

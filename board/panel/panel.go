@@ -1,5 +1,5 @@
-// Package panel is what a box shows by itself: a screen on its HDMI port, and its
-// activity light. Drawing is pure; the rest writes into files of the kernel.
+// Package panel drives a box's local outputs: a screen on its HDMI port, and its activity LED.
+// Drawing has no side effects. The rest of the package writes to device and sysfs files.
 package panel
 
 import (
@@ -17,39 +17,39 @@ import (
 	"golang.org/x/image/math/fixed"
 )
 
-// QRMatrix is a QR code, without its white border.
+// QRMatrix is a QR code without its quiet zone (the white border).
 type QRMatrix interface {
-	// Size is the number of modules on a side.
+	// Size returns the number of modules per side.
 	Size() int
 	// IsBlack reports whether the module at column x, row y is black.
 	IsBlack(x, y int) bool
 }
 
-// ScreenContent is what the screen shows. Every field may be empty.
+// ScreenContent is the content to draw on the screen. Every field may be empty.
 type ScreenContent struct {
-	Title             string        // of the box and its house
-	StatusText        string        // a sentence or some
-	VerificationWords []string      // that both sides of a pairing show
-	Address           LabelledValue // of the pages
-	ClaimCode         LabelledValue // that claims the box
-	QR                QRMatrix      // opens the pages; nil: none
+	Title             string        // name of the box and its house
+	StatusText        string        // one or more sentences
+	VerificationWords []string      // shown on both sides of a pairing
+	Address           LabelledValue // address of the web UI
+	ClaimCode         LabelledValue // the code that claims the box
+	QR                QRMatrix      // links to the web UI; nil for none
 }
 
-// LabelledValue is a value and what stands above it. Without a value neither is shown.
+// LabelledValue is a value with a label above it. Neither is drawn if the value is empty.
 type LabelledValue struct{ Label, Value string }
 
-// Limits of a screen, in pixels. A smaller one cannot be read, a larger one is drawn
-// in its upper left corner.
+// Limits of the screen size, in pixels. A smaller screen would be unreadable. On a larger screen
+// the image fills the upper left corner.
 const (
 	MinWidth, MinHeight = 320, 200
 	MaxWidth, MaxHeight = 3840, 2160
 
 	qrQuietZone    = 4    // white modules around a QR code (ISO/IEC 18004)
-	maxTextBytes   = 2000 // bytes of one field
-	maxStatusLines = 12   // of the state
+	maxTextBytes   = 2000 // per field
+	maxStatusLines = 12
 )
 
-// paper, ink, soft and red are the colours of the pages.
+// backgroundColor and the three functions below return the colours of the web UI.
 func backgroundColor() color.Color { return color.RGBA{0xfb, 0xf7, 0xef, 0xff} }
 func textColor() color.Color       { return color.RGBA{0x22, 0x1d, 0x18, 0xff} }
 func labelColor() color.Color      { return color.RGBA{0x6b, 0x60, 0x55, 0xff} }
@@ -57,7 +57,7 @@ func titleColor() color.Color      { return color.RGBA{0xa3, 0x2f, 0x26, 0xff} }
 
 // Painter draws screens. It is safe for concurrent use.
 type Painter struct {
-	mu      sync.Mutex // one picture at a time: a large one takes 32 MB
+	mu      sync.Mutex // allows one image at a time, because a large one takes 32 MB
 	regular *opentype.Font
 	bold    *opentype.Font
 }
@@ -75,7 +75,8 @@ func NewPainter() (*Painter, error) {
 	return &Painter{regular: regular, bold: bold}, nil
 }
 
-// Draw returns a picture of the screen, at least as large as can be read.
+// Draw renders s as an image. The size is clamped to the limits above, so the image is always large
+// enough to read.
 func (p *Painter) Draw(s ScreenContent, width, height int) (*image.RGBA, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -101,6 +102,7 @@ func (p *Painter) Draw(s ScreenContent, width, height int) (*image.RGBA, error) 
 	return img, err
 }
 
+// runUntilError runs the steps in order and returns the first error.
 func runUntilError(steps ...func() error) error {
 	for _, step := range steps {
 		if err := step(); err != nil {
@@ -110,8 +112,9 @@ func runUntilError(steps ...func() error) error {
 	return nil
 }
 
-// drawQRCode draws the code at the right side, and returns where its white border begins.
-// It takes half of the height, and two fifths of the width at most.
+// drawQRCode draws the QR code on the right side of img and returns the x coordinate of the left
+// edge of its quiet zone. The code takes at most two thirds of the height inside the margins, and
+// at most two fifths of the width.
 func drawQRCode(img *image.RGBA, m QRMatrix, margin int) (left int) {
 	b := img.Bounds()
 	side := m.Size() + 2*qrQuietZone
@@ -130,7 +133,7 @@ func drawQRCode(img *image.RGBA, m QRMatrix, margin int) (left int) {
 	return left
 }
 
-// textColumn is where text goes, from above to below.
+// textColumn is an area that is filled with text from top to bottom.
 type textColumn struct {
 	img         *image.RGBA
 	left, right int
@@ -147,7 +150,8 @@ func (c *textColumn) drawLabelled(p *Painter, unit int, item LabelledValue) erro
 	return c.drawText(p.bold, unit, textColor(), item.Value, 2)
 }
 
-// drawText writes lines of a height in pixels, as many as fit, and leaves a gap below.
+// drawText draws text at a font size in pixels. It draws as many lines as fit, up to maxLineCount,
+// and leaves a gap below them.
 func (c *textColumn) drawText(f *opentype.Font, size int, fg color.Color, text string, maxLineCount int) error {
 	if text == "" || size < 4 {
 		return nil
@@ -170,7 +174,8 @@ func (c *textColumn) drawText(f *opentype.Font, size int, fg color.Color, text s
 	return nil
 }
 
-// wrapText breaks a text into lines between words, and a word that is too long anywhere.
+// wrapText breaks text into lines at spaces. A word that is wider than a line is broken between any
+// two characters.
 func wrapText(d *font.Drawer, text string, width fixed.Int26_6) (lines []string) {
 	line := ""
 	for _, word := range strings.Fields(text) {
@@ -189,7 +194,8 @@ func wrapText(d *font.Drawer, text string, width fixed.Int26_6) (lines []string)
 	return append(lines, line)
 }
 
-// fittingPrefixLen is how many bytes of a word fit, one letter at least.
+// fittingPrefixLen returns how many bytes of word fit into width. The result covers at least one
+// character.
 func fittingPrefixLen(d *font.Drawer, word string, width fixed.Int26_6) (n int) {
 	for i := range word {
 		if i > 0 && d.MeasureString(word[:i]) > width {

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/image/math/fixed"
 )
 
-// checkerboard is a matrix like a chess board.
+// checkerboard is a QRMatrix of the given size with a checkerboard pattern.
 type checkerboard int
 
 func (b checkerboard) Size() int { return int(b) }
@@ -35,7 +35,7 @@ func fullScreenContent() ScreenContent {
 	}
 }
 
-// countDrawnPixels counts the pixels of a part of a picture that are not paper.
+// countDrawnPixels counts the pixels in r that differ from the background colour.
 func countDrawnPixels(img *image.RGBA, r image.Rectangle) (n int) {
 	for y := r.Min.Y; y < r.Max.Y; y++ {
 		for x := r.Min.X; x < r.Max.X; x++ {
@@ -55,7 +55,7 @@ func TestDraw_FitsContentAtEverySize(t *testing.T) {
 			t.Fatalf("%v: %v, %v", size, img.Bounds(), err)
 		}
 		margin := size.Y / 16
-		for _, edge := range []image.Rectangle{ // nothing runs out of the screen
+		for _, edge := range []image.Rectangle{ // nothing is drawn in the margins
 			image.Rect(0, 0, size.X, margin/2), image.Rect(0, 0, margin-1, size.Y),
 			image.Rect(0, size.Y-margin/2, size.X, size.Y), image.Rect(size.X-margin/2, 0, size.X, size.Y),
 		} {
@@ -75,7 +75,7 @@ func TestDraw_FitsContentAtEverySize(t *testing.T) {
 	}
 }
 
-// Sizes that no screen has are brought into bounds, and nothing needs to be known.
+// Draw clamps impossible sizes, and it accepts both empty and very long content.
 func TestDraw_ClampsSize(t *testing.T) {
 	p := newTestPainter(t)
 	for _, c := range []struct{ requested, want image.Point }{
@@ -92,7 +92,7 @@ func TestDraw_ClampsSize(t *testing.T) {
 	}
 }
 
-// A reader needs whole modules and the white border around them.
+// A scanner needs complete modules and the quiet zone around them.
 func TestDrawQRCode_DrawsEveryModule(t *testing.T) {
 	img := image.NewRGBA(image.Rect(0, 0, 640, 480))
 	m := checkerboard(25)

@@ -6,22 +6,23 @@ import (
 	"unicode/utf8"
 )
 
-// FileSystemType is a file system, by the name that people may know.
+// FileSystemType is a file system type, under the name that users are likely to know.
 type FileSystemType string
 
-// The formats.
+// The recognised file system types.
 const (
 	UnknownFileSystem FileSystemType = ""
 	FAT               FileSystemType = "FAT"
 	ExFAT             FileSystemType = "exFAT"
 	NTFS              FileSystemType = "NTFS"
-	Ext4              FileSystemType = "ext4" // or its elders
+	Ext4              FileSystemType = "ext4" // also ext2 and ext3
 	HFS               FileSystemType = "Mac OS Extended"
 	APFS              FileSystemType = "APFS"
-	Encrypted         FileSystemType = "locked" // by BitLocker or LUKS
+	Encrypted         FileSystemType = "locked" // encrypted with BitLocker or LUKS
 )
 
-// mountArgs returns the kernel's name of a format, and the options with which it writes nothing and gives names in UTF-8.
+// mountArgs returns the kernel's name for the file system type, and the mount options that prevent
+// writes and give file names in UTF-8.
 func (f FileSystemType) mountArgs() (kernelType, options string) {
 	switch f {
 	case FAT:
@@ -29,22 +30,23 @@ func (f FileSystemType) mountArgs() (kernelType, options string) {
 	case ExFAT:
 		return "exfat", "iocharset=utf8,umask=0077"
 	case Ext4:
-		return "ext4", "noload" // else its journal is replayed
+		return "ext4", "noload" // otherwise the kernel replays the journal
 	case HFS:
 		return "hfsplus", ""
 	}
 	return "", ""
 }
 
+// headerSize is the number of bytes at the start of a volume that are needed to identify it.
 const headerSize = 2048
 
-// volumeHeader is what the first bytes of a volume tell.
+// volumeHeader is the information in the first bytes of a volume.
 type volumeHeader struct {
 	fsType        FileSystemType
 	serial, label string
 }
 
-// parseVolumeHeader goes by the marks that libblkid knows.
+// parseVolumeHeader identifies a volume by the magic numbers that libblkid uses.
 func parseVolumeHeader(b [headerSize]byte) volumeHeader {
 	at := func(offset, n int) string { return string(b[offset : offset+n]) }
 	switch {
@@ -68,6 +70,8 @@ func parseVolumeHeader(b [headerSize]byte) volumeHeader {
 	return volumeHeader{}
 }
 
+// cleanLabel trims a raw volume label. It returns "" for the placeholder "NO NAME" and for labels
+// that are not printable UTF-8.
 func cleanLabel(s string) string {
 	s = strings.Trim(s, " \x00")
 	if s == "NO NAME" || !utf8.ValidString(s) || strings.ContainsFunc(s, unicode.IsControl) {

@@ -1,5 +1,5 @@
-// Package removable reads disks, sticks and cards that somebody has plugged into a box. None
-// is ever written to.
+// Package removable reads the disks, USB sticks and SD cards that users plug into a box. It never
+// writes to them.
 package removable
 
 import (
@@ -20,34 +20,37 @@ import (
 	"redhen/board/removable/ntfs"
 )
 
-// Volume is a part of a disk that has files, or a disk of which nothing is understood.
+// Volume is a partition that contains a file system, or a whole disk on which no file system was
+// recognised.
 type Volume struct {
-	// ID is the same whenever and wherever it is plugged in.
+	// ID identifies the volume. It stays the same whenever and wherever the disk is plugged in.
 	ID string
-	// Name is its label, else what its maker calls the disk.
+	// Name is the volume label or, if there is none, the disk's model name.
 	Name       string
 	Size       int64 // bytes
 	FileSystem FileSystemType
-	// Readable says that this box can read the format.
+	// Readable reports whether this box can read the file system type.
 	Readable bool
 
-	device string // "sda1"
+	device string // such as "sda1"
 }
 
-// Disks are those of a machine. All fields are needed. It is safe for concurrent use.
+// Disks lists and opens the removable disks of a machine. All exported fields are required. It is
+// safe for concurrent use.
 type Disks struct {
 	Root      fs.FS  // /sys and /proc, rooted at /
-	DeviceDir string // where the devices are: "/dev"
-	MountDir  string // where one volume at a time is mounted
-	// IsInUse reports whether a disk is the box's, or in use otherwise: it is no guest.
+	DeviceDir string // directory of the device nodes, normally "/dev"
+	MountDir  string // mount point, used for one volume at a time
+	// IsInUse reports whether a disk belongs to the box or is otherwise in use. Such a disk is not
+	// offered as removable.
 	IsInUse func(disk.Disk) bool
 
-	mu                sync.Mutex // guards what follows
-	staleMountCleared bool       // of what an earlier run left mounted
-	openDevice        string     // the device that is open
+	mu                sync.Mutex // guards the fields below
+	staleMountCleared bool       // any mount left by an earlier run was removed
+	openDevice        string     // empty if no volume is open
 }
 
-// List returns the volumes of all guests.
+// List returns the volumes of all removable disks.
 func (d *Disks) List() []Volume {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -56,7 +59,7 @@ func (d *Disks) List() []Volume {
 
 func (d *Disks) listLocked() (all []Volume) {
 	if !d.staleMountCleared {
-		unix.Unmount(d.MountDir, unix.MNT_DETACH) // most often nothing is there
+		unix.Unmount(d.MountDir, unix.MNT_DETACH) // usually fails because nothing is mounted
 		d.staleMountCleared = true
 	}
 	for _, plugged := range disk.List(d.Root) {
@@ -67,6 +70,7 @@ func (d *Disks) listLocked() (all []Volume) {
 	return all
 }
 
+// containsDevice reports whether device is the disk itself or one of its partitions.
 func containsDevice(d disk.Disk, device string) bool {
 	return d.Name == device || slices.ContainsFunc(d.Parts, func(p disk.Partition) bool { return p.Name == device })
 }
@@ -92,7 +96,7 @@ func (d *Disks) volumesOf(plugged disk.Disk) (all []Volume) {
 	return all
 }
 
-// readHeader returns the first bytes of a device; zeros where they cannot be read.
+// readHeader returns the first bytes of a device. Bytes that cannot be read are zero.
 func (d *Disks) readHeader(device string) (b [headerSize]byte) {
 	if f, err := os.Open(filepath.Join(d.DeviceDir, device)); err == nil {
 		io.ReadFull(f, b[:])
@@ -103,28 +107,29 @@ func (d *Disks) readHeader(device string) (b [headerSize]byte) {
 
 func (d *Disks) canRead(f FileSystemType) bool {
 	kernelType, _ := f.mountArgs()
-	known, _ := fs.ReadFile(d.Root, "proc/filesystems") // then it knows none
+	known, _ := fs.ReadFile(d.Root, "proc/filesystems") // on error, no file system type counts as supported
 	return f == NTFS || kernelType != "" && slices.Contains(strings.Fields(string(known)), kernelType)
 }
 
-// VolumeFS are those of a volume. Their names may be in any coding; open files are io.ReaderAt.
+// VolumeFS gives access to the files of a volume. File names may be in any encoding. Open files
+// implement io.ReaderAt.
 type VolumeFS interface {
 	ReadDir(name string) ([]fs.DirEntry, error)
 	Open(name string) (fs.File, error)
 	io.Closer
 }
 
-// OpenVolume is a volume that is open.
+// OpenVolume is a volume that is open for reading.
 type OpenVolume struct {
 	VolumeFS
 	disks  *Disks
 	device string
 }
 
-// ErrBusy says that another volume is open.
+// ErrBusy means that another volume is already open.
 var ErrBusy = errors.New("another disk is being read")
 
-// Open opens a volume for reading. The error is fs.ErrNotExist when it is not plugged in.
+// Open opens a volume for reading. The error is fs.ErrNotExist if the volume is not plugged in.
 func (d *Disks) Open(id string) (*OpenVolume, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -138,7 +143,7 @@ func (d *Disks) Open(id string) (*OpenVolume, error) {
 	}
 	files, err := d.openFS(all[at])
 	if err != nil {
-		return nil, fmt.Errorf("open %s: %v", all[at].device, err) // whatever is missing, the disk is not
+		return nil, fmt.Errorf("open %s: %v", all[at].device, err) // not %w: fs.ErrNotExist would mean that the disk is unplugged
 	}
 	d.openDevice = all[at].device
 	return &OpenVolume{files, d, d.openDevice}, nil
@@ -171,7 +176,7 @@ func (v *OpenVolume) IsPluggedIn() bool {
 	return slices.ContainsFunc(disk.List(v.disks.Root), func(d disk.Disk) bool { return containsDevice(d, v.device) })
 }
 
-// Close lets the disk go: it may be unplugged.
+// Close releases the volume, after which the disk may be unplugged.
 func (v *OpenVolume) Close() error {
 	v.disks.mu.Lock()
 	defer v.disks.mu.Unlock()
@@ -179,7 +184,7 @@ func (v *OpenVolume) Close() error {
 	return v.VolumeFS.Close()
 }
 
-// mountedFS is a volume that the kernel reads. No link on it leads out of it.
+// mountedFS is a volume that the kernel has mounted. Symbolic links on it cannot escape from it.
 type mountedFS struct{ root *os.Root }
 
 func (m mountedFS) Open(name string) (fs.File, error) { return m.root.Open(name) }

@@ -1,5 +1,5 @@
-// Package subprocess runs a program of the system as a child of this one: it ends when the
-// parent does, and what it says goes to the log.
+// Package subprocess runs a system program as a child process. The child exits when the parent
+// does, and its output goes to the log.
 package subprocess
 
 import (
@@ -16,19 +16,18 @@ import (
 )
 
 const (
-	stopTimeout        = 5 * time.Second // how long a child may take to end when it is asked to
-	outputDrainTimeout = time.Second     // how long what it says may come after it, from children of its own
+	stopTimeout        = 5 * time.Second // how long a child may take to exit after a signal
+	outputDrainTimeout = time.Second     // how long its own children may still write output after it exits
 )
 
-// Child is a program that runs.
+// Child is a running child process.
 type Child struct {
 	cmd     *exec.Cmd
 	exited  chan struct{} // closed after err is set
 	waitErr error
 }
 
-// Start starts a program. What it says is logged at the level of debugging; a nil
-// logger drops it.
+// Start starts a program. Its output is logged at debug level, or discarded if log is nil.
 func Start(log *slog.Logger, program string, args ...string) (*Child, error) {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
@@ -38,8 +37,9 @@ func Start(log *slog.Logger, program string, args ...string) (*Child, error) {
 	c.cmd.Stdout, c.cmd.Stderr, c.cmd.WaitDelay = w, w, outputDrainTimeout
 	c.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
 	started := make(chan error)
-	go func() { // ends with the child
-		// The signal comes when the thread that started the child ends, so it stays.
+	go func() { // exits with the child
+		// The kernel sends Pdeathsig when the thread that started the child exits, so this
+		// goroutine keeps the thread alive.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		err := c.cmd.Start()
@@ -48,30 +48,30 @@ func Start(log *slog.Logger, program string, args ...string) (*Child, error) {
 			return
 		}
 		c.waitErr = c.cmd.Wait()
-		c.signalGroup(syscall.SIGKILL) // whom it left
+		c.signalGroup(syscall.SIGKILL) // kill any processes that the child left behind
 		w.Close()
 		close(c.exited)
 	}()
 	if err := <-started; err != nil {
 		return nil, fmt.Errorf("start %s: %w", filepath.Base(program), err)
 	}
-	go logOutput(log, filepath.Base(program), r) // ends with the child
+	go logOutput(log, filepath.Base(program), r) // exits with the child
 	return c, nil
 }
 
-// logOutput logs what a child says, line by line.
+// logOutput logs a child's output line by line.
 func logOutput(log *slog.Logger, program string, r io.Reader) {
 	lines := bufio.NewScanner(r)
 	for lines.Scan() {
 		log.Debug(program, "says", lines.Text())
 	}
-	io.Copy(io.Discard, r) // a line that is too long ends the scanner, not the child
+	io.Copy(io.Discard, r) // an overlong line stops the scanner, but must not block the child
 }
 
-// Exited is closed when the child is gone.
+// Exited returns a channel that is closed when the child has exited.
 func (c *Child) Exited() <-chan struct{} { return c.exited }
 
-// Stop has the child end, and returns when it is gone. It may be called again.
+// Stop terminates the child and waits until it has exited. It may be called more than once.
 func (c *Child) Stop() {
 	for _, s := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
 		select {
@@ -91,10 +91,12 @@ func (c *Child) Stop() {
 	<-c.exited
 }
 
-// signalGroup goes to the child and its own children. It fails only when all are gone.
+// signalGroup sends a signal to the child's process group. The error is ignored, because the call
+// fails only if all those processes have exited.
 func (c *Child) signalGroup(s syscall.Signal) { _ = syscall.Kill(-c.cmd.Process.Pid, s) }
 
-// Supervise runs a program until ctx ends, again after a pause each time that it ends.
+// Supervise runs a program until ctx is done. Whenever the program exits, it is restarted after
+// restartDelay.
 func Supervise(ctx context.Context, log *slog.Logger, restartDelay time.Duration, program string, args ...string) error {
 	for ctx.Err() == nil {
 		c, err := Start(log, program, args...)

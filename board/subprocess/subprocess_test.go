@@ -13,9 +13,9 @@ import (
 	"time"
 )
 
-// syncBuffer is a log that may be read while it is written.
+// syncBuffer is a log buffer that can be read while it is being written.
 type syncBuffer struct {
-	mu  sync.Mutex // guards b
+	mu  sync.Mutex // guards buf
 	buf bytes.Buffer
 }
 
@@ -45,7 +45,7 @@ func TestChild_Stop(t *testing.T) {
 		if !strings.Contains(p.String(), "sh says=up") {
 			t.Errorf("the log has %q", p)
 		}
-		if strings.HasPrefix(script, "trap") { // asked, it would take stopTimeout
+		if strings.HasPrefix(script, "trap") { // Stop would wait for stopTimeout
 			c.cmd.Process.Kill()
 			select {
 			case <-c.Exited():

@@ -1,5 +1,5 @@
-// Package usbwatch notices USB sticks that are plugged into a box, and looks into them. A
-// stick is never written to.
+// Package usbwatch detects USB sticks that are plugged into a box and mounts them briefly for
+// inspection. It never writes to a stick.
 package usbwatch
 
 import (
@@ -14,23 +14,23 @@ import (
 	"redhen/board/disk"
 )
 
-// pollInterval is how often it is looked for sticks: no udev tells.
+// pollInterval is how often Watch checks for sticks. It has to poll because there is no udev.
 const pollInterval = 3 * time.Second
 
-// MountDir is where a box mounts a stick for the moment of that look.
+// MountDir is where a box mounts a stick while it inspects the stick.
 const MountDir = "/run/redhen/stick"
 
-// Config says where to look. All but Logger are needed.
+// Config configures Watch. All fields except Logger are required.
 type Config struct {
 	Root     fs.FS              // the machine's /sys, rooted at /
-	OnMount  func(dir string)   // is shown the files of a stick while it is mounted
-	Mount    func(string) error // mounts a partition by its name, for reading, at Dir
+	OnMount  func(dir string)   // called with the stick's files while it is mounted
+	Mount    func(string) error // mounts the named partition read-only at MountDir
 	MountDir string
-	Logger   *slog.Logger // nil: none
+	Logger   *slog.Logger // nil disables logging
 }
 
-// Watch shows each stick that is plugged in once, until ctx ends; it returns nil. What is
-// plugged in when it begins is shown, too.
+// Watch passes each stick to Config.OnMount once after it is plugged in. That includes sticks that
+// are already plugged in when Watch starts. Watch returns nil when ctx is done.
 func Watch(ctx context.Context, c Config) error {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
@@ -55,8 +55,8 @@ func Watch(ctx context.Context, c Config) error {
 	}
 }
 
-// inspect mounts a partition, shows it and unmounts it. Most often it cannot be mounted
-// because it holds something else than a FAT.
+// inspect mounts a partition, passes it to OnMount and unmounts it. When mounting fails, the usual
+// reason is that the partition does not contain a FAT file system.
 func (c *Config) inspect(name string) {
 	if err := c.Mount(name); err != nil {
 		c.Logger.Debug("stick", "part", name, "err", err)
@@ -68,8 +68,8 @@ func (c *Config) inspect(name string) {
 	}
 }
 
-// usbPartitions are the names of what may hold files on sticks: their partitions, or the
-// whole stick when it has none.
+// usbPartitions returns the names of the USB devices that may contain files: the partitions of each
+// stick, or the whole stick if it has none.
 func usbPartitions(all []disk.Disk) (names []string) {
 	for _, d := range all {
 		if d.Kind != disk.USBStick && d.Kind != disk.USBDisk {
@@ -85,8 +85,9 @@ func usbPartitions(all []disk.Disk) (names []string) {
 	return names
 }
 
-// MountFAT returns a Mount for FAT file systems at dir. Its options are those of package guest:
-// who mounts a stick that is mounted already gets its names as the first one asked for them.
+// MountFAT returns a function for Config.Mount that mounts FAT file systems at dir. It uses the
+// same options as package removable, because a second mount of a stick gets file names in the
+// encoding that the first mount asked for.
 func MountFAT(dir string) func(string) error {
 	return func(name string) error {
 		if err := os.MkdirAll(dir, 0o700); err != nil {

@@ -27,7 +27,7 @@ func TestUSBPartitions(t *testing.T) {
 	}
 }
 
-// fakeSysFS is a machine whose sticks come and go.
+// fakeSysFS is the /sys of a machine whose sticks can be plugged in and removed.
 type fakeSysFS struct {
 	mu    sync.Mutex // guards files
 	files fstest.MapFS
@@ -51,7 +51,7 @@ func (s *fakeSysFS) ReadLink(name string) (string, error) {
 
 func (s *fakeSysFS) Lstat(name string) (fs.FileInfo, error) { return fs.Stat(s, name) }
 
-// A stick is shown once each time that it is plugged in, whatever is on it.
+// Watch tries a stick once each time it is plugged in, whatever the stick contains.
 func TestWatch_InspectsEachStickOnce(t *testing.T) {
 	plugged := fstest.MapFS{"sys/block/sda/size": {Data: []byte("1000\n")}, "sys/block/sda/removable": {Data: []byte("1\n")}}
 	empty := fstest.MapFS{"sys/block": {Mode: fs.ModeDir}}

@@ -6,13 +6,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// chipCapabilities is what a radio can do about locks.
+// chipCapabilities describes which WPA handshakes a Wi-Fi chip supports.
 type chipCapabilities struct {
-	offloadsWPA2, offloadsWPA3 bool // it does the handshake itself
-	allowsSupplicantWPA3       bool // it lets wpa_supplicant do that of WPA3; that of WPA2 all do
+	offloadsWPA2, offloadsWPA3 bool // the chip performs the handshake itself
+	allowsSupplicantWPA3       bool // wpa_supplicant can do the WPA3 handshake; all chips allow that for WPA2
 }
 
-// queryChipCapabilities asks the radio of an interface what it can do.
+// queryChipCapabilities asks the kernel for the capabilities of an interface's Wi-Fi chip.
 func queryChipCapabilities(ifindex int) (c chipCapabilities, err error) {
 	a := netlink.NewAttributeEncoder()
 	a.Uint32(unix.NL80211_ATTR_IFINDEX, uint32(ifindex))
@@ -33,7 +33,7 @@ func queryChipCapabilities(ifindex int) (c chipCapabilities, err error) {
 	return c, nil
 }
 
-// parseReply takes in one part of what a radio says of itself.
+// parseReply updates c from one nl80211 message of the chip's description.
 func (c *chipCapabilities) parseReply(reply []byte) error {
 	d, err := netlink.NewAttributeDecoder(reply)
 	if err != nil {
@@ -52,19 +52,22 @@ func (c *chipCapabilities) parseReply(reply []byte) error {
 	return d.Err()
 }
 
-// joinMethod is who joins a network.
+// joinMethod says which component performs the handshake when the box joins a network.
 type joinMethod uint8
 
 const (
 	joinUnsupported joinMethod = iota
-	joinViaKernel              // it is open
+	joinViaKernel              // for an open network
 	joinViaChip
 	joinViaSupplicant
 )
 
-// chooseJoinMethod says who joins a network, and for the chip with what. The offer is zero of a network that
-// was not heard; helped is whether wpa_supplicant is there. That of Debian, 2.10, cannot hand the
-// password of WPA3 to a chip, which is the one way that those of Raspberry Pis have.
+// chooseJoinMethod decides how to join a network, and returns the suites to use if the chip does
+// it. offer is zero if the network did not appear in a scan. hasSupplicant says whether
+// wpa_supplicant is installed.
+//
+// Debian's wpa_supplicant 2.10 cannot pass a WPA3 password to the chip, and that is the only way in
+// which Raspberry Pi chips support WPA3.
 func (c chipCapabilities) chooseJoinMethod(n Network, security Security, offer nl80211.RSNInfo, hasSupplicant bool) (joinMethod, securitySuites) {
 	s, chipSupported := selectSuites(offer)
 	switch {

@@ -11,7 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// routerOffers are those of routers, by what their settings call them.
+// routerOffers returns the RSN elements of typical routers, keyed by the name of the mode in the
+// router's settings.
 func routerOffers() map[string]nl80211.RSNInfo {
 	const psk, sae = nl80211.RSNAkmPSK, nl80211.RSNAkmSAE
 	rsn := func(group nl80211.RSNCipher, capabilities uint16, akms ...nl80211.RSNAKM) nl80211.RSNInfo {
@@ -24,8 +25,8 @@ func routerOffers() map[string]nl80211.RSNInfo {
 	}
 }
 
-// Rule: a network is tried by who can join it, and where nobody can, by nobody: a try that has to fail
-// looks like a wrong password.
+// A network is tried only with a method that can join it. If there is no such method, the network
+// is not tried at all, because an attempt that must fail looks like a wrong password.
 func TestChooseJoinMethod(t *testing.T) {
 	pi4, pi400, softMAC := chipCapabilities{offloadsWPA2: true, offloadsWPA3: true}, chipCapabilities{}, chipCapabilities{allowsSupplicantWPA3: true}
 	for _, c := range []struct {
@@ -47,8 +48,8 @@ func TestChooseJoinMethod(t *testing.T) {
 	}
 }
 
-// Rule: a chip is told what the nearest access point of the network announces, with a ready key
-// as it is, and for WPA3 with the password.
+// The connect request uses the suites that the network's strongest access point advertises. It
+// passes a precomputed key unchanged, and the password for WPA3.
 func TestEncodeConnectRequest(t *testing.T) {
 	n := Network{SSID: "caf\xe9", Passphrase: "password", PMK: strings.Repeat("f4", 32)}
 	type request struct{ Group, Pairwise, AKM, Version, Auth, MFP, Key, Password, Element string } // in hex
@@ -116,5 +117,5 @@ func TestChipCapabilities_ParseReply(t *testing.T) {
 func FuzzChip(f *testing.F) {
 	f.Add([]byte{5, 0, 217, 0, 255, 0, 0, 0})
 	f.Add([]byte{5, 0, 143, 0, 255, 0, 0, 0})
-	f.Fuzz(func(t *testing.T, b []byte) { new(chipCapabilities).parseReply(b) }) // it must not panic
+	f.Fuzz(func(t *testing.T, b []byte) { new(chipCapabilities).parseReply(b) }) // must not panic
 }

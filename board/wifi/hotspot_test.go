@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// fakeHotspot is a network of the box's own, in tests.
+// fakeHotspot is a Hotspot for tests.
 type fakeHotspot struct {
-	mu         sync.Mutex // guards what follows
+	mu         sync.Mutex // guards the fields below
 	isOpen     bool
 	runCount   int
 	numClients int
@@ -48,17 +48,20 @@ func (s *fakeHotspot) snapshot() (open bool, times int) {
 	return s.isOpen, s.runCount
 }
 
-// hotspotTestEnv is a box with a spot, networks that change, and a cable.
+// hotspotTestEnv is a test environment with a fake radio, a fake hotspot, a changeable list of
+// known networks and an Ethernet cable.
 type hotspotTestEnv struct {
 	*fakeRadio
 	hotspot    fakeHotspot
 	networks   []Network
 	changed    chan struct{}
 	hasCable   bool
-	leasedSSID string // the network in which an address is kept
+	leasedSSID string // the network on which an address is held
 	leaseCount int
 }
 
+// runWithHotspot runs fn in simulated time while a Manager runs in the environment. Afterwards it
+// checks that the hotspot is closed and the address is released.
 func runWithHotspot(t *testing.T, env *hotspotTestEnv, fn func(t *testing.T, m *Manager)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -90,7 +93,7 @@ func runWithHotspot(t *testing.T, env *hotspotTestEnv, fn func(t *testing.T, m *
 	})
 }
 
-// setKnownNetworks is what somebody does on the box's page.
+// setKnownNetworks changes the known networks, as a user would in the web UI.
 func (env *hotspotTestEnv) setKnownNetworks(networks ...Network) {
 	env.fakeRadio.withLock(func() {
 		env.networks = networks
@@ -99,6 +102,7 @@ func (env *hotspotTestEnv) setKnownNetworks(networks ...Network) {
 	})
 }
 
+// expectAfter waits for d, and then checks whether the hotspot is open and which network is joined.
 func (env *hotspotTestEnv) expectAfter(t *testing.T, m *Manager, d time.Duration, open bool, joined string) {
 	t.Helper()
 	time.Sleep(d)
@@ -109,8 +113,8 @@ func (env *hotspotTestEnv) expectAfter(t *testing.T, m *Manager, d time.Duration
 	}
 }
 
-// A fresh box opens its network at once, leaves it for the one that somebody names, and
-// says there what is wrong when that does not let it in.
+// A new box opens its hotspot at once, and closes it to join the network that a user enters. If
+// that network rejects the box, the hotspot opens again and reports the failure.
 func TestManager_NewBoxOpensHotspot(t *testing.T) {
 	home := Network{SSID: "Home", Passphrase: "correct horse"}
 	env := &hotspotTestEnv{fakeRadio: &fakeRadio{reportsWrongKey: true, visible: []ScanResult{{"Home", SecurityWPA2, -6000}, {"Home", SecurityWPA2, -5000}, {"Near", SecurityOpen, -3000}}, keys: map[string]string{"Home": hexKey(t, home)}}}
@@ -136,8 +140,8 @@ func TestManager_NewBoxOpensHotspot(t *testing.T) {
 	})
 }
 
-// A box whose network is away waits before it opens its own, and looks for the known one
-// while nobody is on that.
+// A box whose network disappears waits before it opens its hotspot. It scans for the known network
+// again only while no client is connected to the hotspot.
 func TestManager_IdleHotspotYieldsToKnownNetwork(t *testing.T) {
 	env := &hotspotTestEnv{fakeRadio: &fakeRadio{visible: []ScanResult{{"Café", SecurityOpen, -4000}}, keys: map[string]string{"Café": ""}}, networks: []Network{{SSID: "Café"}}}
 	runWithHotspot(t, env, func(t *testing.T, m *Manager) {
@@ -147,7 +151,7 @@ func TestManager_IdleHotspotYieldsToKnownNetwork(t *testing.T) {
 		env.expectAfter(t, m, time.Minute, true, "")
 		env.hotspot.withLock(func() { env.hotspot.numClients = 1 })
 		env.fakeRadio.withLock(func() { env.visible = []ScanResult{{"Café", SecurityOpen, -4000}} })
-		env.expectAfter(t, m, time.Hour, true, "") // somebody is typing
+		env.expectAfter(t, m, time.Hour, true, "") // a user is still connected
 		env.hotspot.withLock(func() { env.hotspot.numClients = 0 })
 		env.expectAfter(t, m, hotspotRescanInterval+time.Minute, false, "Café")
 		if env.leaseCount != 2 {
@@ -156,7 +160,7 @@ func TestManager_IdleHotspotYieldsToKnownNetwork(t *testing.T) {
 	})
 }
 
-// With a cable there is no need for a network of its own.
+// A box with an Ethernet link does not need its hotspot.
 func TestManager_EthernetClosesHotspot(t *testing.T) {
 	env := &hotspotTestEnv{fakeRadio: &fakeRadio{}, hasCable: true}
 	runWithHotspot(t, env, func(t *testing.T, m *Manager) {
@@ -175,7 +179,8 @@ func TestManager_EthernetClosesHotspot(t *testing.T) {
 	})
 }
 
-// Of a network for which the card has only WPA2's key, the newest lock is not tried.
+// The box does not try to join a WPA3-only network if its settings contain only the derived WPA2
+// key.
 func TestManager_WPA3NeedsPassphrase(t *testing.T) {
 	pmk := "0000000000000000000000000000000000000000000000000000000000000000"
 	a := &fakeRadio{visible: []ScanResult{{"Home", SecurityWPA3, -5000}}, keys: map[string]string{"Home": pmk}}

@@ -9,63 +9,65 @@ import (
 	"time"
 )
 
-// Timing of a Keeper.
+// Timeouts and intervals of a Manager.
 const (
 	joinTimeout           = 20 * time.Second
 	joinPollInterval      = 500 * time.Millisecond
-	linkCheckInterval     = 5 * time.Second  // at a link that stands
-	scanInterval          = 15 * time.Second // without one
-	minRetryDelay         = 30 * time.Second // before a network that refused is tried again
+	linkCheckInterval     = 5 * time.Second  // while connected
+	scanInterval          = 15 * time.Second // while disconnected
+	minRetryDelay         = 30 * time.Second // before a network that rejected the box is tried again
 	maxRetryDelay         = 5 * time.Minute
-	hotspotOpenDelay      = time.Minute     // without a link, before the box opens a network of its own
-	hotspotCloseDelay     = 5 * time.Second // that the page which people sent still answers them
-	hotspotRescanInterval = 5 * time.Minute // after which it looks for the known ones again, while nobody is on it
-	maxScanAge            = time.Minute     // of what is in reach, while nothing is to be joined
+	hotspotOpenDelay      = time.Minute     // time without a link before the box opens its hotspot
+	hotspotCloseDelay     = 5 * time.Second // time for the hotspot to answer the form that a user submitted
+	hotspotRescanInterval = 5 * time.Minute // after this long, an unused hotspot closes to scan for known networks
+	maxScanAge            = time.Minute     // applies while there is no network to join
 )
 
-// Config says what a Keeper works with. Radio and Networks are needed.
+// Config holds the dependencies of a Manager. Radio and Networks are required.
 type Config struct {
 	Radio           Radio
-	Networks        func() []Network       // best first; asked before each look around
-	NetworksChanged func() <-chan struct{} // closed when Networks may have changed; nil: it is looked at now and then
-	Country         func() string          // where the radio is, when a network does not say; nil: not known
-	// RunDHCP gets an address in the network that was joined, and keeps it until ctx ends;
-	// nil: somebody else does.
+	Networks        func() []Network       // known networks, best first; called before each scan
+	NetworksChanged func() <-chan struct{} // closed when Networks may have changed; if nil, Networks is polled
+	Country         func() string          // the radio's country; if nil or empty, a network's country is used
+	// RunDHCP obtains an address on the joined network and holds it until ctx is done. If it is
+	// nil, something else manages addresses.
 	RunDHCP         func(ctx context.Context) error
-	Hotspot         Hotspot      // nil: there is none
-	HasEthernetLink func() bool  // whether a cable leads to a network; nil: never
-	Logger          *slog.Logger // nil: none
+	Hotspot         Hotspot      // nil if there is none
+	HasEthernetLink func() bool  // whether a cable leads to a network; nil means never
+	Logger          *slog.Logger // nil disables logging
 }
 
-// Manager keeps a radio on a known network. State may be called by anybody.
+// Manager keeps a radio connected to a known network. Its State method may be called from any
+// goroutine.
 type Manager struct {
 	cfg               Config
-	country           string                  // set last
-	backoffs          map[string]retryBackoff // of networks that refused; Run alone
-	lease             dhcpLease               // Run alone
-	lastConnectedAt   time.Time               // when a link stood last, or Run began; Run alone
-	changedViaHotspot bool                    // somebody changed the networks while Setup was open; Run alone
-	lastScanAt        time.Time               // Run alone
+	country           string                  // the country that was set last
+	backoffs          map[string]retryBackoff // by SSID, for networks that rejected the box; used only by Run
+	lease             dhcpLease               // used only by Run
+	lastConnectedAt   time.Time               // when a link was last up, or when Run started; used only by Run
+	changedViaHotspot bool                    // a user changed the networks while the hotspot was open; used only by Run
+	lastScanAt        time.Time               // used only by Run
 
 	mu    sync.Mutex // guards state
 	state State
 }
 
-// retryBackoff is until when a network is left alone, and how long the next time.
+// retryBackoff records until when a network is not tried again, and the delay from which the next
+// one is computed.
 type retryBackoff struct {
-	network Network // as it was tried
+	network Network // the settings that were tried
 	retryAt time.Time
 	delay   time.Duration
 	reason  JoinFailure
 }
 
-// dhcpLease is an address that is being kept in a network.
+// dhcpLease is a running DHCP client that holds an address on one network.
 type dhcpLease struct {
 	ssid    string
-	release func() // nil: there is none; it returns when the address is given up
+	release func() // returns when the address is released; nil if there is no lease
 }
 
-// New returns a Keeper.
+// New returns a Manager. Call Run to start it.
 func New(cfg Config) *Manager {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -82,14 +84,14 @@ func New(cfg Config) *Manager {
 	return &Manager{cfg: cfg, backoffs: map[string]retryBackoff{}}
 }
 
-// State returns how it stands.
+// State returns the current connection state.
 func (m *Manager) State() State {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.state
 }
 
-// setState notes a state, and logs a change.
+// setState stores the state and logs it if it has changed.
 func (m *Manager) setState(s State) {
 	m.mu.Lock()
 	previous := m.state
@@ -103,8 +105,8 @@ func (m *Manager) setState(s State) {
 	}
 }
 
-// Run keeps the radio on a network until ctx ends; it returns nil. It leaves the link
-// as it is then: the box may only be restarting its program.
+// Run keeps the radio connected until ctx is done, and then returns nil. It does not disconnect on
+// return, because the box may only be restarting its program.
 func (m *Manager) Run(ctx context.Context) error {
 	defer m.releaseLease()
 	m.lastConnectedAt = time.Now()
@@ -123,7 +125,8 @@ func (m *Manager) Run(ctx context.Context) error {
 	}
 }
 
-// checkAndConnect looks at the link, and joins a network without one. It returns when to look again.
+// checkAndConnect checks the link and tries to join a network if there is none. It returns the
+// delay until the next check.
 func (m *Manager) checkAndConnect(ctx context.Context) time.Duration {
 	networks := m.cfg.Networks()
 	link, err := m.cfg.Radio.Link()
@@ -146,7 +149,7 @@ func (m *Manager) checkAndConnect(ctx context.Context) time.Duration {
 	}
 	visible, err := m.scan(ctx)
 	if err != nil {
-		m.cfg.Logger.Warn("wifi scan", "err", err) // hidden networks are tried all the same
+		m.cfg.Logger.Warn("wifi scan", "err", err) // hidden networks are tried anyway
 	}
 	failed := State{}
 	if len(networks) > 0 {
@@ -169,7 +172,7 @@ func (m *Manager) checkAndConnect(ctx context.Context) time.Duration {
 	return m.handleDisconnected(ctx, networks, failed)
 }
 
-// scan scans, and notes what is in reach for people.
+// scan scans for networks and records the result in the state, for display to users.
 func (m *Manager) scan(ctx context.Context) ([]ScanResult, error) {
 	visible, err := m.cfg.Radio.Scan(ctx)
 	if err != nil {
@@ -190,7 +193,8 @@ func (m *Manager) scan(ctx context.Context) ([]ScanResult, error) {
 	return visible, nil
 }
 
-// handleConnected notes a link, and has an address got in a network that is new.
+// handleConnected records that the link is up. If the network is a new one, it starts the DHCP
+// client.
 func (m *Manager) handleConnected(ctx context.Context, link Link) {
 	m.lastConnectedAt, m.changedViaHotspot = time.Now(), false
 	m.setState(State{Link: link, Network: link.SSID})
@@ -200,7 +204,7 @@ func (m *Manager) handleConnected(ctx context.Context, link Link) {
 	m.releaseLease()
 	leaseCtx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})
-	go func() { // ends with lease.end
+	go func() { // exits after lease.release
 		defer close(done)
 		if err := m.cfg.RunDHCP(leaseCtx); err != nil {
 			m.cfg.Logger.Warn("wifi address", "err", err)
@@ -209,7 +213,7 @@ func (m *Manager) handleConnected(ctx context.Context, link Link) {
 	m.lease = dhcpLease{ssid: link.SSID, release: func() { cancel(); <-done }}
 }
 
-// releaseLease gives up the address of a network that is gone.
+// releaseLease releases the address of the previous network.
 func (m *Manager) releaseLease() {
 	if m.lease.release != nil {
 		m.lease.release()
@@ -217,7 +221,8 @@ func (m *Manager) releaseLease() {
 	m.lease = dhcpLease{}
 }
 
-// handleDisconnected is what happens while no network is joined.
+// handleDisconnected records the state while no network is joined, and opens the hotspot when that
+// is due. It returns the delay until the next check.
 func (m *Manager) handleDisconnected(ctx context.Context, networks []Network, s State) time.Duration {
 	m.setState(s)
 	hotspotDue := len(networks) == 0 || m.changedViaHotspot || time.Since(m.lastConnectedAt) >= hotspotOpenDelay
@@ -227,8 +232,8 @@ func (m *Manager) handleDisconnected(ctx context.Context, networks []Network, s 
 	return m.runHotspot(ctx, networks, s)
 }
 
-// runHotspot has the box's own network open until somebody names another network, a cable
-// comes, or it is time to look for the known ones.
+// runHotspot keeps the box's hotspot open until a user changes the known networks, a cable is
+// plugged in, or it is time to scan for the known networks again.
 func (m *Manager) runHotspot(ctx context.Context, networks []Network, s State) time.Duration {
 	hotspotCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -250,7 +255,7 @@ func (m *Manager) runHotspot(ctx context.Context, networks []Network, s State) t
 			break
 		}
 		select {
-		case err := <-done: // it ended by itself, or with ctx
+		case err := <-done: // the hotspot stopped by itself, or ctx is done
 			if ctx.Err() == nil {
 				m.cfg.Logger.Warn("wifi setup", "err", err)
 			}
@@ -270,7 +275,7 @@ func (m *Manager) runHotspot(ctx context.Context, networks []Network, s State) t
 	return 0
 }
 
-// sleep waits, at most until ctx ends.
+// sleep waits for d or until ctx is done.
 func (m *Manager) sleep(ctx context.Context, d time.Duration) {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -280,8 +285,8 @@ func (m *Manager) sleep(ctx context.Context, d time.Duration) {
 	}
 }
 
-// setCountry tells the radio where it is, before it looks at channels that are not
-// allowed everywhere.
+// setCountry sets the radio's regulatory country. It is called before a scan, because some channels
+// are not allowed in every country.
 func (m *Manager) setCountry(networks []Network) {
 	country := m.cfg.Country()
 	for _, n := range networks {
@@ -303,16 +308,16 @@ func isKnownNetwork(networks []Network, ssid string) bool {
 	return slices.ContainsFunc(networks, func(n Network) bool { return n.SSID == ssid })
 }
 
-// joinCandidate is a known network that may be tried.
+// joinCandidate is a known network that is worth trying.
 type joinCandidate struct {
 	Network
 	security Security
 	inRange  bool
 }
 
-// listCandidates are the known networks that are in reach, in the order of the list, then
-// the hidden ones, which may be. Of several access points of a network the least locked
-// counts, since the radio may choose any.
+// listCandidates returns the known networks that are in range, in the order of the list. They are
+// followed by the hidden networks, which may be in range. If a network has several access points,
+// the weakest security counts, because the radio may choose any of them.
 func listCandidates(networks []Network, visible []ScanResult) (list []joinCandidate) {
 	var hidden []joinCandidate
 	for _, n := range networks {
@@ -336,7 +341,7 @@ func listCandidates(networks []Network, visible []ScanResult) (list []joinCandid
 	return append(list, hidden...)
 }
 
-// tryJoin tries one network to the end.
+// tryJoin tries to join one network and waits for the result.
 func (m *Manager) tryJoin(ctx context.Context, c joinCandidate) JoinFailure {
 	switch {
 	case c.security == SecurityEnterprise:
@@ -344,9 +349,9 @@ func (m *Manager) tryJoin(ctx context.Context, c joinCandidate) JoinFailure {
 	case c.security == SecurityWPA3 && c.Passphrase == "" && c.PMK != "":
 		return FailureWPA3NeedsPassphrase
 	case c.security != SecurityOpen && c.IsOpen():
-		return m.recordJoinFailure(c) // it has a password that we do not know
+		return m.recordJoinFailure(c) // the network needs a password that the box does not have
 	case c.security == SecurityOpen && !c.IsOpen():
-		return m.recordJoinFailure(c) // somebody else calls theirs so: never without the key
+		return m.recordJoinFailure(c) // an open network with the same name: never join it without the key
 	}
 	switch err := m.cfg.Radio.Join(c.Network, c.security); {
 	case errors.Is(err, ErrUnsupportedHandshake) && c.security == SecurityWPA3:
@@ -362,7 +367,7 @@ func (m *Manager) tryJoin(ctx context.Context, c joinCandidate) JoinFailure {
 		return NoFailure
 	}
 	if err := m.cfg.Radio.Leave(); err != nil {
-		m.cfg.Logger.Debug("wifi leave", "err", err) // there was nothing to leave
+		m.cfg.Logger.Debug("wifi leave", "err", err) // there was no connection to end
 	}
 	if ctx.Err() != nil {
 		return FailureNotInRange
@@ -370,8 +375,8 @@ func (m *Manager) tryJoin(ctx context.Context, c joinCandidate) JoinFailure {
 	return m.recordJoinFailure(c)
 }
 
-// waitForLink waits until the link stands, twice in a row: a wrong key gives one that falls
-// at once.
+// waitForLink waits until the link is up in three consecutive polls. One poll is not enough,
+// because a wrong key gives a link that drops at once.
 func (m *Manager) waitForLink(ctx context.Context, ssid string) bool {
 	consecutiveUp := 0
 	for deadline := time.Now().Add(joinTimeout); time.Now().Before(deadline); {
@@ -398,17 +403,18 @@ func (m *Manager) waitForLink(ctx context.Context, ssid string) bool {
 	return false
 }
 
-// recordJoinFailure has a network wait longer each time.
+// recordJoinFailure doubles the retry delay of a network that the box failed to join, and returns
+// the reason to report.
 func (m *Manager) recordJoinFailure(c joinCandidate) JoinFailure {
 	w := m.backoffs[c.SSID]
 	if w.network != c.Network {
-		w = retryBackoff{network: c.Network} // another password: it is tried at once
+		w = retryBackoff{network: c.Network} // the settings changed, so the backoff starts over
 	}
 	w.delay = min(max(2*w.delay, minRetryDelay), maxRetryDelay)
 	w.retryAt = time.Now().Add(w.delay)
 	switch {
 	case !c.inRange:
-		w.reason = FailureNotInRange // hidden: it cannot be told from one that is away
+		w.reason = FailureNotInRange // a hidden network that rejects the box looks like one that is out of range
 	case c.security == SecurityWPA3 && !c.IsOpen():
 		w.reason = FailureWPA3Rejected
 	default:

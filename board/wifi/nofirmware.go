@@ -9,11 +9,12 @@ import (
 	"time"
 )
 
-// driverBindTimeout is how long after the kernel's start a chip may still wait for its driver.
+// driverBindTimeout is how long after boot a chip may still be waiting for its driver.
 const driverBindTimeout = 30 * time.Second
 
-// driverReleasedChip reports whether a Raspberry Pi has a radio that its driver has let go, as that does when it finds
-// no firmware that runs (brcmf_sdio_firmware_callback); root is rooted at /.
+// driverReleasedChip reports whether a Raspberry Pi has a Wi-Fi chip that its driver has released.
+// The driver does that when it finds no working firmware (brcmf_sdio_firmware_callback). root is a
+// file system rooted at /.
 func driverReleasedChip(root fs.FS) bool {
 	const bus, broadcom = "sys/bus/sdio/", "0x02d0"
 	readText := func(name string) string { b, _ := fs.ReadFile(root, name); return strings.TrimSpace(string(b)) }
@@ -22,7 +23,7 @@ func driverReleasedChip(root fs.FS) bool {
 	if _, err := fmt.Sscan(readText("proc/uptime"), &uptime); err != nil || uptime < driverBindTimeout.Seconds() || !has(bus+"drivers/brcmfmac") {
 		return false
 	}
-	chips, _ := fs.Glob(root, bus+"devices/*:2") // the radio is the second function of its chip
+	chips, _ := fs.Glob(root, bus+"devices/*:2") // the radio is the chip's second SDIO function
 	for _, c := range chips {
 		if readText(path.Join(c, "vendor")) == broadcom && !has(path.Join(c, "driver")) {
 			return true
@@ -31,7 +32,7 @@ func driverReleasedChip(root fs.FS) bool {
 	return false
 }
 
-// noFirmwareRadio is a Radio that was given up.
+// noFirmwareRadio is a Radio whose driver has released it. All its methods return ErrNoFirmware.
 type noFirmwareRadio struct{}
 
 var _ Radio = noFirmwareRadio{}

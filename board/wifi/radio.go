@@ -18,39 +18,40 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// scanTimeout bounds a scan: radios that are in use may never answer.
+// scanTimeout limits the duration of a scan, because a radio that is in use may never answer.
 const scanTimeout = 15 * time.Second
 
-// worldRegDomain is the kernel's country while it has none.
+// worldRegDomain is the kernel's regulatory domain while no country is set.
 const worldRegDomain = "00"
 
-// nl80211Radio is a Radio by nl80211, and by wpa_supplicant for what the kernel cannot do alone.
+// nl80211Radio implements Radio with nl80211. It uses wpa_supplicant for what the kernel cannot do
+// alone.
 type nl80211Radio struct {
 	supplicantConfig SupplicantConfig
 	log              *slog.Logger
 
-	mu                sync.Mutex // one request at a time; guards what follows
+	mu                sync.Mutex // serialises requests and guards the fields below
 	client            *nl80211.Client
 	iface             *nl80211.Interface
 	country           string
-	supplicant        *supplicant                // nil: the kernel does it alone
-	lastScan          []*nl80211.BSS             // by the last scan
+	supplicant        *supplicant // nil if the kernel manages the connection alone
+	lastScan          []*nl80211.BSS
 	lastJoinSSID      string                     // the network of the last Join
-	hiddenWPA3Offers  map[string]nl80211.RSNInfo // what unveil noted, by network
-	powerSaveDisabled bool                       // power saving was switched off since the last Join
+	hiddenWPA3Offers  map[string]nl80211.RSNInfo // by SSID; filled by recordHiddenWPA3
+	powerSaveDisabled bool                       // since the last Join
 }
 
 var _ Radio = (*nl80211Radio)(nil)
 
-// SupplicantConfig is Debian's wpa_supplicant.
+// SupplicantConfig says how to run Debian's wpa_supplicant.
 type SupplicantConfig struct {
-	Program string // path; it need not be there
-	Dir     string // where its settings and its socket may be; only for us
+	Program string // path of the program, which need not exist
+	Dir     string // private directory for its configuration file and sockets
 }
 
-// OpenRadio takes the first Wi-Fi interface of this machine, and switches it on. The
-// error is fs.ErrNotExist while there is none: its driver may come later. A radio that its
-// driver gave up has no name, and answers all with ErrNoFirmware.
+// OpenRadio opens the machine's first Wi-Fi interface and brings it up. The error is fs.ErrNotExist
+// if there is no interface yet; its driver may be loaded later. If the driver has released the
+// chip, the name is empty and every method of the radio returns ErrNoFirmware.
 func OpenRadio(supplicantConfig SupplicantConfig, log *slog.Logger) (radio Radio, name string, err error) {
 	c, err := nl80211.New()
 	if err != nil {
@@ -77,13 +78,13 @@ func OpenRadio(supplicantConfig SupplicantConfig, log *slog.Logger) (radio Radio
 	return r, all[i].Name, nil
 }
 
-// isUsableInterface reports whether an interface is one to work with: also one that was the box's own
-// network when its program last ended.
+// isUsableInterface reports whether the box can use an interface. That includes an interface in
+// access point mode, which was the box's hotspot when the program last exited.
 func isUsableInterface(i *nl80211.Interface) bool {
 	return i.Name != "" && (i.Type == nl80211.InterfaceTypeStation || i.Type == nl80211.InterfaceTypeAP)
 }
 
-// setInterfaceUp switches an interface on, or off.
+// setInterfaceUp brings an interface up or down.
 func setInterfaceUp(name string, on bool) error {
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -131,11 +132,11 @@ func (r *nl80211Radio) Scan(ctx context.Context) ([]ScanResult, error) {
 	return list, nil
 }
 
-// ensureStationMode has the interface be one that joins networks, and switched on: a program that
-// was killed leaves it otherwise behind.
+// ensureStationMode puts the interface into station (client) mode and brings it up. A program that
+// was killed may have left the interface in another state.
 func (r *nl80211Radio) ensureStationMode() error {
 	if r.supplicant != nil {
-		return nil // it holds the interface
+		return nil // wpa_supplicant controls the interface
 	}
 	all, err := r.client.Interfaces()
 	if err != nil {
@@ -151,7 +152,7 @@ func (r *nl80211Radio) ensureStationMode() error {
 	return setInterfaceUp(r.iface.Name, true)
 }
 
-// setAttribute changes one setting of the interface.
+// setAttribute changes one nl80211 attribute of the interface.
 func (r *nl80211Radio) setAttribute(command uint8, setting uint16, value uint32) error {
 	a := netlink.NewAttributeEncoder()
 	a.Uint32(unix.NL80211_ATTR_IFINDEX, uint32(r.iface.Index))
@@ -174,8 +175,8 @@ func (r *nl80211Radio) Link() (Link, error) {
 	return link, err
 }
 
-// disablePowerSave switches power saving off. A radio that dozes misses who asks for NAME.local, and
-// answers friends so late that they take the box for gone.
+// disablePowerSave turns power saving off. A sleeping radio misses mDNS queries for NAME.local, and
+// it answers peers so late that they consider the box offline.
 func (r *nl80211Radio) disablePowerSave() {
 	r.powerSaveDisabled = true
 	err := r.setAttribute(unix.NL80211_CMD_SET_POWER_SAVE, unix.NL80211_ATTR_PS_STATE, unix.NL80211_PS_DISABLED)
@@ -225,9 +226,10 @@ func (r *nl80211Radio) SetCountry(code string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.country = code
-	// A kernel that looked for the rules of countries before it had a root never looks again by
-	// itself, and ignores each country without a word. One that has a country has the rules, and
-	// loading them anew would bring that country back (net/wireless/reg.c).
+	// If the kernel looked for the regulatory database before the root file system was mounted, it
+	// never looks again by itself and silently ignores every country. A kernel that has a country
+	// already has the database, and reloading the database would restore that country
+	// (net/wireless/reg.c).
 	var reloadErr error
 	if current, err := r.client.GetRegulatoryDomain(); err != nil || current.Region == worldRegDomain {
 		reloadErr = r.client.ReloadRegulatoryDatabase()
@@ -246,7 +248,7 @@ func (r *nl80211Radio) Join(n Network, security Security) error {
 }
 
 func (r *nl80211Radio) joinLocked(n Network, security Security) error {
-	if err := r.leaveLocked(); err != nil { // the kernel joins nothing while it is on another network
+	if err := r.leaveLocked(); err != nil { // the kernel cannot join a network while it is connected to another
 		r.log.Debug("wifi leave", "err", err)
 	}
 	if err := r.ensureStationMode(); err != nil {
@@ -260,7 +262,7 @@ func (r *nl80211Radio) joinLocked(n Network, security Security) error {
 	if recorded, ok := r.hiddenWPA3Offers[n.SSID]; ok && !offer.IsInitialized() && n.Passphrase != "" {
 		offer, security = recorded, SecurityWPA3
 	}
-	delete(r.hiddenWPA3Offers, n.SSID) // it may have another lock the next time
+	delete(r.hiddenWPA3Offers, n.SSID) // the network's security may be different next time
 	r.lastJoinSSID = n.SSID
 	switch method, s := c.chooseJoinMethod(n, security, offer, r.supplicantConfig.isInstalled()); method {
 	case joinViaKernel:
@@ -278,8 +280,9 @@ func (r *nl80211Radio) joinLocked(n Network, security Security) error {
 	return ErrUnsupportedHandshake
 }
 
-// recordHiddenWPA3 notes whether the network that wpa_supplicant has called by name answered that it has
-// WPA3 alone. Of a hidden one no scan of ours learns that, and it may be for the chip to join.
+// recordHiddenWPA3 records whether the network that wpa_supplicant probed by name answered that it
+// offers only WPA3. The box's own scans cannot learn that about a hidden network, and the chip may
+// be the only way to join it.
 func (r *nl80211Radio) recordHiddenWPA3() {
 	all, err := r.client.AccessPoints(r.iface)
 	if offer := strongestOffer(all, r.lastJoinSSID, SecurityWPA3); err == nil && offer.IsInitialized() {
@@ -287,12 +290,13 @@ func (r *nl80211Radio) recordHiddenWPA3() {
 	}
 }
 
-// sendNL80211 sends one request of nl80211 and waits until it is taken.
+// sendNL80211 sends one nl80211 request and waits for the acknowledgement.
 func sendNL80211(command uint8, attrs []byte) error {
 	_, err := queryNL80211(command, attrs, netlink.Request|netlink.Acknowledge)
 	return err
 }
 
+// queryNL80211 sends one nl80211 request and returns the replies.
 func queryNL80211(command uint8, attrs []byte, flags netlink.HeaderFlags) ([]genetlink.Message, error) {
 	c, err := genetlink.Dial(nil)
 	if err != nil {

@@ -27,7 +27,7 @@ func TestSecurityOf(t *testing.T) {
 	}
 }
 
-// Where there is no radio, that is what is said.
+// OpenRadio returns fs.ErrNotExist on a machine without a Wi-Fi interface.
 func TestOpenRadio_NoInterface(t *testing.T) {
 	if list, err := os.ReadDir("/sys/class/ieee80211"); err == nil && len(list) > 0 {
 		t.Skip("this machine has a radio, which a test leaves alone")
@@ -37,7 +37,7 @@ func TestOpenRadio_NoInterface(t *testing.T) {
 	}
 }
 
-// Rule: a radio is said to have no firmware only when its driver has let it go.
+// Missing firmware is reported only if the driver has released the chip.
 func TestDriverReleasedChip(t *testing.T) {
 	const chipDir, driver = "sys/bus/sdio/devices/mmc1:0001:2/", "sys/bus/sdio/drivers/brcmfmac/bind"
 	file := func(text string) *fstest.MapFile { return &fstest.MapFile{Data: []byte(text + "\n")} }

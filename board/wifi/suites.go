@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Of the element in which an access point offers its locks, and a station says which it takes
-// (RSN; IEEE 802.11, 9.4.2.24).
+// Constants of the RSN information element (IEEE 802.11, 9.4.2.24). An access point uses the
+// element to offer its security suites, and a station uses it to say which it selects.
 const (
 	rsnElementID = 48
 	mfpRequired  = 1 << 6 // management frames must be protected
@@ -18,10 +18,11 @@ const (
 
 	cipherCCMP, cipherTKIP = nl80211.RSNCipherCCMP128, nl80211.RSNCipherTKIP
 
-	akmSAEExtended nl80211.RSNAKM = 0x000fac18 // WPA3 as Wi-Fi 7 has it
+	akmSAEExtended nl80211.RSNAKM = 0x000fac18 // the WPA3 variant of Wi-Fi 7
 )
 
-// firstOffered returns the first of the wanted that is offered, zero for none.
+// firstOffered returns the first of the wanted values that is offered, or the zero value if there
+// is none.
 func firstOffered[T comparable](offered []T, wanted ...T) (none T) {
 	for _, w := range wanted {
 		if slices.Contains(offered, w) {
@@ -31,7 +32,7 @@ func firstOffered[T comparable](offered []T, wanted ...T) (none T) {
 	return none
 }
 
-// securityOf reads what an access point says of its lock.
+// securityOf classifies the security that an access point advertises.
 func securityOf(offer nl80211.RSNInfo) Security {
 	switch {
 	case !offer.IsInitialized():
@@ -44,7 +45,8 @@ func securityOf(offer nl80211.RSNInfo) Security {
 	return SecurityEnterprise
 }
 
-// strongestOffer is what the nearest access point of a network with that lock offers, zero without one.
+// strongestOffer returns the RSN element of the strongest access point with the given SSID and
+// security. It returns the zero value if there is none.
 func strongestOffer(accessPoints []*nl80211.BSS, ssid string, security Security) nl80211.RSNInfo {
 	var strongest *nl80211.BSS
 	for _, b := range accessPoints {
@@ -58,15 +60,17 @@ func strongestOffer(accessPoints []*nl80211.BSS, ssid string, security Security)
 	return strongest.RSN
 }
 
-// securitySuites are what a box takes of an offer.
+// securitySuites holds the cipher and key management suites that the box selects from an access
+// point's offer.
 type securitySuites struct {
-	groupCipher       nl80211.RSNCipher // for what goes to all: no choice, and TKIP where a router serves WPA, too
+	groupCipher       nl80211.RSNCipher // for broadcasts; set by the router, and TKIP if it also serves WPA
 	pairwiseCipher    nl80211.RSNCipher
 	keyManagement     nl80211.RSNAKM
 	protectMgmtFrames bool // management frames are protected
 }
 
-// selectSuites takes the best of an offer, and the usual without one. plain is whether chips know all of that.
+// selectSuites selects the best suites in an offer, or the usual WPA2 suites if the offer is empty.
+// chipSupported reports whether chips can handle all the selected suites.
 func selectSuites(offer nl80211.RSNInfo) (s securitySuites, chipSupported bool) {
 	if !offer.IsInitialized() {
 		return securitySuites{groupCipher: cipherCCMP, pairwiseCipher: cipherCCMP, keyManagement: nl80211.RSNAkmPSK}, true
@@ -79,11 +83,12 @@ func selectSuites(offer nl80211.RSNInfo) (s securitySuites, chipSupported bool) 
 	return s, (s.groupCipher == cipherCCMP || s.groupCipher == cipherTKIP) && s.pairwiseCipher != 0 && s.keyManagement != 0
 }
 
-// encodeRSNElement says what the box takes. The driver of Raspberry Pis reads from this alone whether frames
-// are protected, and without it keeps that as it was for the network before (brcmf_set_key_mgmt).
+// encodeRSNElement encodes the selected suites as an RSN information element. The Raspberry Pi
+// driver learns only from this element whether management frames are protected. Without the
+// element, it keeps the setting of the previous network (brcmf_set_key_mgmt).
 func (s securitySuites) encodeRSNElement() []byte {
 	suite := binary.BigEndian.AppendUint32
-	b := suite([]byte{1, 0}, uint32(s.groupCipher)) // version 1, then two lists of one
+	b := suite([]byte{1, 0}, uint32(s.groupCipher)) // version 1, then two lists with one entry each
 	b = suite(append(b, 1, 0), uint32(s.pairwiseCipher))
 	b = suite(append(b, 1, 0), uint32(s.keyManagement))
 	var capabilities uint16
@@ -94,8 +99,9 @@ func (s securitySuites) encodeRSNElement() []byte {
 	return append([]byte{rsnElementID, byte(len(b))}, b...)
 }
 
-// encodeConnectRequest is the body of a request to join, with the handshake left to the chip (linux/nl80211.h).
-// The client's own request knows one cipher, no WPA3, and no key that is ready.
+// encodeConnectRequest encodes the attributes of a connect request that leaves the handshake to the
+// chip (linux/nl80211.h). The client library's own request supports only one cipher, and neither
+// WPA3 nor a precomputed key.
 func (s securitySuites) encodeConnectRequest(ifindex int, n Network) ([]byte, error) {
 	a := netlink.NewAttributeEncoder()
 	a.Uint32(unix.NL80211_ATTR_IFINDEX, uint32(ifindex))

@@ -16,31 +16,31 @@ import (
 	"redhen/board/subprocess"
 )
 
-// supplicant is a wpa_supplicant that joins one network, and the talk with it
-// (wpa_supplicant's ctrl_interface.doxygen).
+// supplicant is a wpa_supplicant process that joins one network, together with the connection to
+// its control socket (wpa_supplicant's ctrl_interface.doxygen).
 type supplicant struct {
 	child       *subprocess.Child
-	controlConn net.Conn // what happens comes here
+	controlConn net.Conn // receives events from the control socket
 	authFailed  atomic.Bool
 	joined      atomic.Bool
 }
 
-// isInstalled reports whether the program is on this machine.
+// isInstalled reports whether wpa_supplicant is installed on this machine.
 func (h SupplicantConfig) isInstalled() bool {
 	st, err := os.Stat(h.Program)
 	return h.Program != "" && err == nil && st.Mode().IsRegular()
 }
 
-// supplicantStartTimeout is how long the program may take until it can be talked with.
+// supplicantStartTimeout is how long wpa_supplicant may take to open its control socket.
 const supplicantStartTimeout = 10 * time.Second
 
-// start has the program join a network.
+// start starts wpa_supplicant to join a network.
 func (h SupplicantConfig) start(log *slog.Logger, iface string, n Network, country string) (*supplicant, error) {
 	text, err := renderSupplicantConfig(filepath.Join(h.Dir, "ctl"), n, country)
 	if err != nil {
 		return nil, err
 	}
-	if err := os.RemoveAll(filepath.Join(h.Dir, "ctl")); err != nil { // of one that was killed
+	if err := os.RemoveAll(filepath.Join(h.Dir, "ctl")); err != nil { // left by a process that was killed
 		return nil, err
 	}
 	if err := os.MkdirAll(h.Dir, 0o700); err != nil {
@@ -59,11 +59,11 @@ func (h SupplicantConfig) start(log *slog.Logger, iface string, n Network, count
 		c.Stop()
 		return nil, err
 	}
-	go s.readEvents() // ends with stop
+	go s.readEvents() // exits after stop
 	return s, nil
 }
 
-// attach asks for what happens to be told.
+// attach connects to the control socket and subscribes to events.
 func (s *supplicant) attach(socket, localSocket string) error {
 	var err error
 	for deadline := time.Now().Add(supplicantStartTimeout); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
@@ -72,12 +72,12 @@ func (s *supplicant) attach(socket, localSocket string) error {
 			return errors.New("wpa_supplicant ended at once")
 		default:
 		}
-		os.Remove(localSocket) // of one that was killed
+		os.Remove(localSocket) // left by a process that was killed
 		s.controlConn, err = net.DialUnix("unixgram", &net.UnixAddr{Name: localSocket, Net: "unixgram"}, &net.UnixAddr{Name: socket, Net: "unixgram"})
 		if err != nil {
 			continue
 		}
-		for _, command := range []string{"ATTACH", "STATUS"} { // it may have joined already
+		for _, command := range []string{"ATTACH", "STATUS"} { // it may have joined the network already
 			if _, err = s.controlConn.Write([]byte(command)); err != nil {
 				break
 			}
@@ -90,7 +90,7 @@ func (s *supplicant) attach(socket, localSocket string) error {
 	return fmt.Errorf("talk with wpa_supplicant: %w", err)
 }
 
-// readEvents notes what happens, until the talk ends.
+// readEvents handles messages from the control socket until the connection is closed.
 func (s *supplicant) readEvents() {
 	b := make([]byte, 8<<10)
 	for {
@@ -102,7 +102,8 @@ func (s *supplicant) readEvents() {
 	}
 }
 
-// handleMessage understands one message: an event, or the answer to STATUS.
+// handleMessage updates the state from one message, which is either an event or the reply to
+// STATUS.
 func (s *supplicant) handleMessage(message string) {
 	if strings.HasPrefix(message, "<") {
 		if _, rest, ok := strings.Cut(message, ">"); ok {
@@ -115,14 +116,14 @@ func (s *supplicant) handleMessage(message string) {
 		s.authFailed.Store(false)
 	case event == "CTRL-EVENT-DISCONNECTED":
 		s.joined.Store(false)
-	case event == "CTRL-EVENT-SSID-TEMP-DISABLED": // it tried, and will only after a while again
+	case event == "CTRL-EVENT-SSID-TEMP-DISABLED": // an attempt failed, and the next one is delayed
 		s.authFailed.Store(strings.Contains(rest, "auth_failures="))
 	case strings.Contains("\n"+message, "\nwpa_state=COMPLETED\n"):
 		s.joined.Store(true)
 	}
 }
 
-// state reports whether the network is joined, and whether it lets nobody in.
+// state reports whether the network is joined, and whether it has rejected the box.
 func (s *supplicant) state() (joined, authFailed bool) {
 	select {
 	case <-s.child.Exited():
@@ -137,8 +138,8 @@ func (s *supplicant) stop() {
 	s.controlConn.Close()
 }
 
-// renderSupplicantConfig is the file that tells the program what to join. What an attacker may have
-// chosen, the name, stands there in hex.
+// renderSupplicantConfig returns the wpa_supplicant configuration file for a network. The SSID is
+// written in hex, because an attacker may have chosen it.
 func renderSupplicantConfig(socket string, n Network, country string) ([]byte, error) {
 	key, err := n.PairwiseMasterKey()
 	if err != nil {
@@ -156,7 +157,7 @@ func renderSupplicantConfig(socket string, n Network, country string) ([]byte, e
 	switch {
 	case key == nil:
 		fmt.Fprint(b, "\tkey_mgmt=NONE\n")
-	case n.Passphrase == "" || n.PMK != "": // WPA3 wants the password itself
+	case n.Passphrase == "" || n.PMK != "": // WPA3 needs the password itself
 		fmt.Fprintf(b, "\tkey_mgmt=WPA-PSK WPA-PSK-SHA256\n\tpsk=%x\n\tieee80211w=1\n", key)
 	default:
 		fmt.Fprintf(b, "\tkey_mgmt=WPA-PSK WPA-PSK-SHA256 SAE\n\tpsk=%x\n\tsae_password=\"%s\"\n\tieee80211w=1\n", key, n.Passphrase)

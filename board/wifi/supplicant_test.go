@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// What stands in the settings is what the network's owner wrote, and nobody's name can
-// add a line.
+// The configuration file contains the network's settings unchanged, and no SSID can inject a line
+// into it.
 func TestRenderSupplicantConfig(t *testing.T) {
 	pmk := strings.Repeat("0a", 32)
 	for _, c := range []struct {
@@ -69,13 +69,14 @@ func TestSupplicant_HandleMessage(t *testing.T) {
 
 func FuzzNote(f *testing.F) {
 	f.Add("<3>CTRL-EVENT-CONNECTED - x")
-	f.Fuzz(func(t *testing.T, message string) { new(supplicant).handleMessage(message) }) // it must not panic
+	f.Fuzz(func(t *testing.T, message string) { new(supplicant).handleMessage(message) }) // must not panic
 }
 
-// fakeSupplicantConfig is a program in place of wpa_supplicant: it says that it runs, no more.
+// fakeSupplicantConfig returns a configuration whose program replaces wpa_supplicant. The program
+// only sleeps.
 func fakeSupplicantConfig(t *testing.T) SupplicantConfig {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "wifi") // a socket's path is short
+	dir, err := os.MkdirTemp("", "wifi") // not t.TempDir, because a socket path must be short
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -87,14 +88,15 @@ func fakeSupplicantConfig(t *testing.T) SupplicantConfig {
 	return SupplicantConfig{Program: program, Dir: filepath.Join(dir, "run")}
 }
 
-// The talk with the program: it is asked for events, which become the state, until it ends.
+// The client subscribes to wpa_supplicant's events, and the events determine its state until the
+// process exits.
 func TestSupplicant_FollowsControlSocketEvents(t *testing.T) {
 	h := fakeSupplicantConfig(t)
 	if !h.isInstalled() || (SupplicantConfig{}).isInstalled() || (SupplicantConfig{Program: h.Dir}).isInstalled() {
 		t.Error("a program is there that is not, or the other way round")
 	}
 	commands := make(chan string, 10)
-	go func() { // ends with the socket
+	go func() { // exits after it has answered both commands
 		socket := filepath.Join(h.Dir, "ctl", "wlan9")
 		for range 500 {
 			if _, err := os.Stat(filepath.Join(h.Dir, "network.conf")); err == nil {

@@ -1,11 +1,13 @@
-// Package wifi keeps a box on one of the Wi-Fi networks that it knows: it looks for
-// them, joins the best, and comes back when the network was away.
+// Package wifi keeps a box connected to one of its known Wi-Fi networks. It scans for them, joins
+// the best one, and reconnects after an outage.
 //
-// It joins open networks, and WPA2 and WPA3 by radios whose chip does the handshake
-// itself (most Raspberry Pis), by the kernel alone. Hidden networks, and radios that
-// leave the handshake to the host, are for Debian's wpa_supplicant, where that is there.
-// While there is neither a known network nor a cable, it has a network of the box's own
-// opened, on which people say what to join. Networks with a user name are told as such.
+// The kernel alone joins open networks. It also joins WPA2 and WPA3 networks if the Wi-Fi chip
+// performs the handshake itself, as in most Raspberry Pis. Hidden networks, and chips that leave
+// the handshake to the host, are handled by Debian's wpa_supplicant if it is installed.
+//
+// While the box has neither a known network nor a cable, the package opens a hotspot on which users
+// can enter the network to join. Enterprise networks, which need a user name, are reported as
+// unsupported.
 package wifi
 
 import (
@@ -16,19 +18,20 @@ import (
 	"errors"
 )
 
-// Network is one that the box may join. Without a key it is open.
+// Network is a Wi-Fi network that the box may join. A network without a key is open.
 type Network struct {
-	SSID       string // 1–32 bytes, of any kind
-	Passphrase string // 8–63 bytes; or
-	PMK        string // 64 hex digits: the key made of passphrase and SSID, used as it is
-	Hidden     bool   // does not announce itself
-	Country    string // two capital letters; empty: not known
+	SSID       string // 1–32 arbitrary bytes
+	Passphrase string // 8–63 bytes; an alternative to PMK
+	PMK        string // 64 hex digits: the key derived from passphrase and SSID, used as it is
+	Hidden     bool   // the network does not broadcast its SSID
+	Country    string // two capital letters; empty if unknown
 }
 
 // IsOpen reports whether the network has no key.
 func (n Network) IsOpen() bool { return n.Passphrase == "" && n.PMK == "" }
 
-// PairwiseMasterKey returns the pairwise master key (IEEE 802.11i, H.4), nil for an open network.
+// PairwiseMasterKey returns the pairwise master key (IEEE 802.11i, H.4), or nil for an open
+// network.
 func (n Network) PairwiseMasterKey() ([]byte, error) {
 	switch {
 	case n.PMK != "":
@@ -43,79 +46,83 @@ func (n Network) PairwiseMasterKey() ([]byte, error) {
 	return nil, nil
 }
 
-// Security is how a network that is seen is locked.
+// Security is the security type that a scanned network advertises.
 type Security uint8
 
-// Kinds of locks.
+// The security types.
 const (
 	SecurityOpen       Security = iota
-	SecurityWPA2                // with a password; WPA2 and WPA3 side by side count as WPA2
-	SecurityWPA3                // with a password, by a handshake that only the newest radios do
-	SecurityEnterprise          // with a user name, too
+	SecurityWPA2                // password; a network that offers both WPA2 and WPA3 counts as WPA2
+	SecurityWPA3                // password, with a handshake that only the newest chips support
+	SecurityEnterprise          // user name and password
 )
 
-// ScanResult is a network in reach.
+// ScanResult is a network in range, as found by a scan.
 type ScanResult struct {
 	SSID     string
 	Security Security
-	Signal   int // hundredths of dBm: -4000 is near, -8500 far
+	Signal   int // in hundredths of dBm: -4000 is strong, -8500 is weak
 }
 
-// Link is what the radio is joined to.
+// Link describes the radio's current connection.
 type Link struct {
-	SSID       string // empty: nothing
-	Signal     int    // as in Seen
-	AuthFailed bool   // what Join began has come to nothing: most often the key is wrong
+	SSID       string // empty if not connected
+	Signal     int    // as in ScanResult
+	AuthFailed bool   // the attempt that Join started has failed, usually because of a wrong key
 }
 
-// Radio is a Wi-Fi interface; what it cannot do it refuses with ErrUnsupportedHandshake.
+// Radio is a Wi-Fi interface. It returns ErrUnsupportedHandshake for a network that it is unable to
+// join.
 type Radio interface {
-	// Scan looks around; it may take some seconds.
+	// Scan returns the networks in range. It may take several seconds.
 	Scan(ctx context.Context) ([]ScanResult, error)
-	// Join begins to join a network that is locked so. Link tells when it has.
+	// Join starts to join a network that has the given security. Link reports when the radio has
+	// joined.
 	Join(n Network, security Security) error
-	// Leave ends what Join began.
+	// Leave ends the connection or the attempt that Join started.
 	Leave() error
 	Link() (Link, error)
 	SetCountry(code string) error
 }
 
-// ErrUnsupportedHandshake says that neither the radio nor a program that is here can do the handshake.
+// ErrUnsupportedHandshake means that neither the chip nor an installed program can perform the
+// handshake.
 var ErrUnsupportedHandshake = errors.New("the radio needs help that is not here")
 
-// ErrNoFirmware says that the board has a radio, which does not start.
+// ErrNoFirmware means that the board has a Wi-Fi chip, but the chip does not start.
 var ErrNoFirmware = errors.New("the radio has no firmware")
 
-// JoinFailure says why a known network is not joined, for those who have sentences for it.
+// JoinFailure is a code that says why no known network is joined. Callers turn it into a message
+// for users.
 type JoinFailure string
 
-// The troubles.
+// The failure codes.
 const (
 	NoFailure                   JoinFailure = ""
-	FailureNotInRange           JoinFailure = "absent"      // it is not in reach
-	FailureRejected             JoinFailure = "refused"     // it does not let the box in: most often the password is wrong
-	FailureWPA3Unsupported      JoinFailure = "too-new"     // WPA3 only, and nothing here can do that
-	FailureEnterpriseNetwork    JoinFailure = "for-people"  // it asks for a user name
-	FailureWPA3NeedsPassphrase  JoinFailure = "no-password" // WPA3 only, and of the password only the key is known that WPA2 makes of it
-	FailureHandshakeUnsupported JoinFailure = "unable"      // the radio cannot do that by itself
-	FailureWPA3Rejected         JoinFailure = "refused-new" // WPA3 only: the password is wrong, or the router wants a later kind than the radio has
-	FailureNoFirmware           JoinFailure = "no-firmware" // the radio does not start; of no network in particular
+	FailureNotInRange           JoinFailure = "absent"      // the network is not in range
+	FailureRejected             JoinFailure = "refused"     // the network rejects the box, usually because of a wrong password
+	FailureWPA3Unsupported      JoinFailure = "too-new"     // the network is WPA3-only, which this box does not support
+	FailureEnterpriseNetwork    JoinFailure = "for-people"  // the network asks for a user name
+	FailureWPA3NeedsPassphrase  JoinFailure = "no-password" // the network is WPA3-only, but the box has only the derived WPA2 key
+	FailureHandshakeUnsupported JoinFailure = "unable"      // the chip cannot do the handshake by itself
+	FailureWPA3Rejected         JoinFailure = "refused-new" // WPA3-only: wrong password, or the router needs a newer variant than the chip has
+	FailureNoFirmware           JoinFailure = "no-firmware" // the chip does not start; not specific to a network
 )
 
-// State is how it stands.
+// State is the current state of the Wi-Fi connection.
 type State struct {
 	Link            Link
-	Failure         JoinFailure  // while Link is empty: with Network
-	Network         string       // the one that was tried last
-	VisibleNetworks []ScanResult // in reach, the nearest first, each once
-	HotspotSSID     string       // name of the box's own network, while that is open
+	Failure         JoinFailure  // why Network is not joined, while Link is empty
+	Network         string       // SSID of the network that was tried last
+	VisibleNetworks []ScanResult // networks in range, strongest first, without duplicates
+	HotspotSSID     string       // empty unless the box's hotspot is open
 }
 
-// Hotspot is the network that a box opens itself.
+// Hotspot is the access point that a box opens for its own setup.
 type Hotspot interface {
 	Name() string
-	// Run has it open until ctx ends.
+	// Run keeps the hotspot open until ctx is done.
 	Run(ctx context.Context) error
-	// NumClients is how many are on it.
+	// NumClients returns the number of connected clients.
 	NumClients() int
 }

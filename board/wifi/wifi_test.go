@@ -13,19 +13,19 @@ import (
 	"time"
 )
 
-// fakeRadio is a radio with networks around it.
+// fakeRadio is a Radio that simulates the networks around it.
 type fakeRadio struct {
-	mu                     sync.Mutex // guards what follows
+	mu                     sync.Mutex // guards the fields below
 	visible                []ScanResult
-	keys                   map[string]string // the right key of a network, in hex; "" = open
-	hidden                 []string          // in reach, and not seen
+	keys                   map[string]string // the correct key of each network, in hex; "" for an open network
+	hidden                 []string          // in range, but not returned by Scan
 	joined                 string
 	joinAttempts           []string
 	countriesSet           []string
 	noHandshakeSupport     bool
-	err                    error // of Scan and Link
-	linksBrieflyOnWrongKey bool  // a link stands for a moment with any key
-	reportsWrongKey        bool  // it says when a key is wrong
+	err                    error // returned by Scan and Link
+	linksBrieflyOnWrongKey bool  // a link comes up briefly even with a wrong key
+	reportsWrongKey        bool  // Link reports a wrong key
 	authFailed             bool
 }
 
@@ -90,7 +90,7 @@ func (a *fakeRadio) numJoinAttempts() int {
 	return len(a.joinAttempts)
 }
 
-// hexKey is that of a passphrase, in hex.
+// hexKey returns the network's pairwise master key in hex.
 func hexKey(t *testing.T, n Network) string {
 	t.Helper()
 	pmk, err := n.PairwiseMasterKey()
@@ -100,7 +100,7 @@ func hexKey(t *testing.T, n Network) string {
 	return hex.EncodeToString(pmk)
 }
 
-// runWithManager runs a test with a Keeper that knows the networks.
+// runWithManager runs fn in simulated time with a running Manager that knows the given networks.
 func runWithManager(t *testing.T, networks []Network, a Radio, fn func(t *testing.T, m *Manager)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -116,7 +116,7 @@ func runWithManager(t *testing.T, networks []Network, a Radio, fn func(t *testin
 	})
 }
 
-// expectStateAfter lets time pass, and checks the state.
+// expectStateAfter waits for d and then checks the Manager's state.
 func expectStateAfter(t *testing.T, m *Manager, d time.Duration, joined string, failure JoinFailure) {
 	t.Helper()
 	time.Sleep(d)
@@ -130,7 +130,7 @@ func homeAndCafeNetworks() []Network {
 	return []Network{{SSID: "Home", Passphrase: "correct horse", Country: "GB"}, {SSID: "Café"}}
 }
 
-// The vectors of IEEE 802.11i, H.4.3, and a key that is ready.
+// The test uses the vectors of IEEE 802.11i, H.4.3, and a precomputed key.
 func TestNetwork_PairwiseMasterKey(t *testing.T) {
 	pmk := strings.Repeat("0a", 32)
 	for want, n := range map[string]Network{
@@ -162,8 +162,8 @@ func TestManager_JoinsBestKnownNetwork(t *testing.T) {
 	})
 }
 
-// A network that goes away is looked for, another is taken meanwhile, and the link is
-// left alone while it stands.
+// When a network disappears, the Manager scans for it and joins another one in the meantime. It
+// does not switch networks while a link is up.
 func TestManager_ReconnectsAfterOutage(t *testing.T) {
 	home := homeAndCafeNetworks()[0]
 	a := &fakeRadio{visible: []ScanResult{{"Home", SecurityWPA2, -7000}}, keys: map[string]string{"Home": hexKey(t, home), "Café": ""}}
@@ -180,7 +180,7 @@ func TestManager_ReconnectsAfterOutage(t *testing.T) {
 	})
 }
 
-// A wrong password keeps the box from nothing else, and is not tried again and again.
+// A wrong password does not keep the box from joining other networks, and the retries back off.
 func TestManager_BacksOffOnWrongPassword(t *testing.T) {
 	for _, flaky := range []bool{false, true} {
 		a := &fakeRadio{visible: []ScanResult{{"Home", SecurityWPA2, -7000}}, keys: map[string]string{"Home": "another", "Café": ""}, linksBrieflyOnWrongKey: flaky}
@@ -199,7 +199,7 @@ func TestManager_BacksOffOnWrongPassword(t *testing.T) {
 	}
 }
 
-// What somebody sets up under the name of a known network gets no box without the key.
+// The box does not join an open network that uses the name of a known protected network.
 func TestManager_IgnoresOpenEvilTwin(t *testing.T) {
 	a := &fakeRadio{visible: []ScanResult{{"Home", SecurityOpen, -3000}}, keys: map[string]string{"Home": ""}}
 	runWithManager(t, homeAndCafeNetworks(), a, func(t *testing.T, m *Manager) {
@@ -210,7 +210,7 @@ func TestManager_IgnoresOpenEvilTwin(t *testing.T) {
 	})
 }
 
-// Rule: where WPA3 fails, the password alone is not blamed.
+// A failure to join a WPA3 network is not blamed on the password alone.
 func TestManager_ReportsWPA3Rejection(t *testing.T) {
 	runWithManager(t, homeAndCafeNetworks(), &fakeRadio{visible: []ScanResult{{"Home", SecurityWPA3, -7000}}}, func(t *testing.T, m *Manager) {
 		expectStateAfter(t, m, time.Minute, "", FailureWPA3Rejected)
@@ -231,10 +231,10 @@ func TestManager_ReportsUnsupportedSecurity(t *testing.T) {
 	a := &fakeRadio{visible: []ScanResult{{"Home", SecurityWPA3, -5000}, {"Home", SecurityWPA2, -7000}}, keys: map[string]string{"Home": hexKey(t, home)}, noHandshakeSupport: true}
 	runWithManager(t, homeAndCafeNetworks(), a, func(t *testing.T, m *Manager) {
 		expectStateAfter(t, m, time.Minute, "", FailureHandshakeUnsupported)
-		a.withLock(func() { a.noHandshakeSupport = false }) // the same network, by another radio
+		a.withLock(func() { a.noHandshakeSupport = false }) // the same network with a more capable radio
 		expectStateAfter(t, m, time.Minute, "Home", NoFailure)
 	})
-	a = &fakeRadio{visible: []ScanResult{{"Café", SecurityWPA2, -5000}}} // it has a password now
+	a = &fakeRadio{visible: []ScanResult{{"Café", SecurityWPA2, -5000}}} // the known open network has gained a password
 	runWithManager(t, homeAndCafeNetworks(), a, func(t *testing.T, m *Manager) { expectStateAfter(t, m, time.Minute, "", FailureRejected) })
 }
 

@@ -11,6 +11,8 @@ import (
 	"redhen/appliance/frontend/api"
 )
 
+// accountCommand returns "redhen account", which manages users and their app passwords. The
+// subcommand for app passwords is "device".
 func (a *app) accountCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "account", Short: "The people of the circle, and their device passwords"}
 	device := &cobra.Command{Use: "device", Short: "Passwords of single programs and machines"}

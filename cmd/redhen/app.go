@@ -18,15 +18,15 @@ import (
 	"redhen/cmd/redhen/install"
 )
 
-// app is what all commands share.
+// app holds the input, the output and the global flags that all commands share.
 type app struct {
-	args           []string // the command line
+	args           []string // the command line, without the program name
 	stdin          io.Reader
 	stdout, stderr io.Writer
 
-	stateDir       string // the state directory
+	stateDir       string
 	jsonOutput     bool
-	commandStarted bool // the command line was understood
+	commandStarted bool // the command line was parsed and a command began to run
 }
 
 func (a *app) rootCommand() *cobra.Command {
@@ -52,18 +52,19 @@ func (a *app) rootCommand() *cobra.Command {
 	return root
 }
 
-// stdinHelpAnnotation has the help of a command say which secret it takes from the input.
+// stdinHelpAnnotation returns the annotations that make a command's help say which secret it reads
+// from standard input.
 func stdinHelpAnnotation(description string) map[string]string {
 	return map[string]string{"reads": description}
 }
 
-// commandGroup is commands that people look for together.
+// commandGroup is a set of related commands that the help lists together.
 type commandGroup struct {
 	id, title string
 	commands  []*cobra.Command
 }
 
-// commandGroups are all commands, in the order in which a circle needs them.
+// commandGroups returns all commands, in the order in which the users of a circle need them.
 func (a *app) commandGroups() []commandGroup {
 	return []commandGroup{
 		{"start", "To start:", []*cobra.Command{a.runCommand(), a.createCommand(), a.inviteCommand(), a.joinCommand(), a.giftCommand(), a.statusCommand()}},
@@ -75,8 +76,8 @@ func (a *app) commandGroups() []commandGroup {
 	}
 }
 
-// wrapCommands has each command note that its command line was understood, and say how it is
-// used where too much or too little was given.
+// wrapCommands wraps cmd and its subcommands. Each command then sets commandStarted when it runs,
+// and reports its usage line if it is given too many or too few arguments.
 func (a *app) wrapCommands(cmd *cobra.Command) {
 	if run := cmd.RunE; run != nil {
 		cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -102,7 +103,7 @@ func defaultStateDir() string {
 		return dir
 	}
 	if _, err := os.ReadDir(install.StateDir); err == nil && os.Geteuid() == 0 {
-		return install.StateDir // the installed box
+		return install.StateDir // the state directory of the installed box
 	}
 	home, err := os.UserHomeDir()
 	if err != nil {
@@ -111,10 +112,10 @@ func defaultStateDir() string {
 	return filepath.Join(home, ".redhen")
 }
 
-// apiClient is the box that the command is about.
+// apiClient returns an API client for the box that uses the state directory.
 func (a *app) apiClient() *api.Client { return api.NewClient(a.stateDir) }
 
-// printResult prints v as JSON when that was asked for, and else what words writes.
+// printResult prints v as JSON if --json was given. Otherwise it prints what writeText writes.
 func (a *app) printResult(v any, writeText func(w io.Writer)) error {
 	if !a.jsonOutput {
 		writeText(sanitizingWriter{a.stdout})
@@ -128,16 +129,17 @@ func (a *app) printResult(v any, writeText func(w io.Writer)) error {
 	return err
 }
 
-// printDone prints what was done.
+// printDone prints a message that says what a command has done.
 func (a *app) printDone(format string, args ...any) error {
 	text := fmt.Sprintf(format, args...)
 	return a.printResult(map[string]string{"done": text}, func(w io.Writer) { fmt.Fprintln(w, text) })
 }
 
-// maxPasswordBytes bounds a line with a password, in bytes.
+// maxPasswordBytes limits the length of an input line that contains a password.
 const maxPasswordBytes = 1 << 10
 
-// readPassword reads one line from the input; at a keyboard it asks, and shows nothing.
+// readPassword reads one line from standard input. On a terminal it shows the prompt and does not
+// echo the input.
 func (a *app) readPassword(prompt string) (string, error) {
 	if f, ok := a.stdin.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
 		fmt.Fprint(a.stderr, prompt+": ")
@@ -149,7 +151,7 @@ func (a *app) readPassword(prompt string) (string, error) {
 		return string(b), nil
 	}
 	if _, ok := a.stdin.(*bufio.Reader); !ok {
-		a.stdin = bufio.NewReaderSize(a.stdin, maxPasswordBytes) // for the next line, too
+		a.stdin = bufio.NewReaderSize(a.stdin, maxPasswordBytes) // keep the buffer for the next line
 	}
 	line, err := a.stdin.(*bufio.Reader).ReadSlice('\n')
 	text := strings.TrimRight(string(line), "\r\n")
@@ -159,13 +161,13 @@ func (a *app) readPassword(prompt string) (string, error) {
 	return text, nil
 }
 
-// usageError says that the command line makes no sense.
+// usageError means that the command line is invalid.
 type usageError struct{ err error }
 
 func (e *usageError) Error() string { return e.err.Error() }
 func (e *usageError) Unwrap() error { return e.err }
 
-// requireFlags refuses an empty value of a flag.
+// requireFlags returns a usage error if any of the named flags is empty.
 func requireFlags(cmd *cobra.Command, names ...string) error {
 	for _, n := range names {
 		if f := cmd.Flags().Lookup(n); f == nil || f.Value.String() == "" {
@@ -175,7 +177,7 @@ func requireFlags(cmd *cobra.Command, names ...string) error {
 	return nil
 }
 
-// exitCode is 0 for done, 1 for did not work, 2 for wrong usage.
+// exitCode returns 0 for success, 1 for a failure and 2 for a usage error.
 func exitCode(err error) int {
 	_, usage := errors.AsType[*usageError](err)
 	switch {
@@ -187,7 +189,7 @@ func exitCode(err error) int {
 	return 1
 }
 
-// userMessage is what a person reads of an error.
+// userMessage returns the text that is shown to the user for an error.
 func userMessage(err error) string {
 	if e, ok := errors.AsType[*api.Error](err); ok {
 		return e.Message

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// Rule: whoever gives a command too much or too little reads how it is used, in no words
-// of the library.
+// A command that is given too many or too few arguments reports its usage line instead of cobra's
+// own message.
 func TestCommands_PrintUsageOnWrongArgCount(t *testing.T) {
 	root := (&app{stdout: io.Discard, stderr: io.Discard, stdin: strings.NewReader("")}).rootCommand()
 	checked := 0

@@ -32,14 +32,15 @@ func (a *app) createCommand() *cobra.Command {
 	return cmd
 }
 
+// addBoxIdentityFlags adds the flags that name a new box, its house and its keeper.
 func (a *app) addBoxIdentityFlags(cmd *cobra.Command, house, box, keeper *string) {
 	cmd.Flags().StringVar(house, "house", "", "name of the house that this box stands in")
 	cmd.Flags().StringVar(box, "box", "", "name of this box")
 	cmd.Flags().StringVar(keeper, "keeper", "", "name of the person who keeps this box")
 }
 
-// promptKeeper makes the keeper of a new box from the name that was typed, which may be
-// that of a person or a login name, and reads the password.
+// promptKeeper builds the keeper of a new box from the name that the user typed, which may be a
+// full name or a login name. It then reads the keeper's password.
 func (a *app) promptKeeper(typed string) (api.KeeperCredentials, error) {
 	k := api.KeeperCredentials{Login: account.NormalizeLoginName(typed)}
 	if errors.Is(account.CheckLoginName(k.Login), account.ErrInvalidLoginName) {

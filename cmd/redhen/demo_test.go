@@ -17,7 +17,8 @@ import (
 
 var pidPattern = regexp.MustCompile(`process (\d+)`)
 
-// startDemo starts a demo of two boxes and returns their processes once it is up.
+// startDemo starts a demo with two boxes. Once the demo is up, it returns the demo's command and
+// the process IDs of the boxes.
 func startDemo(t *testing.T, dir string) (demo *exec.Cmd, pids []int) {
 	t.Helper()
 	demo = exec.Command("redhen", "demo", "--boxes", "2", "--dir", dir)
@@ -43,11 +44,11 @@ func startDemo(t *testing.T, dir string) (demo *exec.Cmd, pids []int) {
 	if len(pids) != 2 {
 		t.Fatalf("the demo told %d processes, want 2", len(pids))
 	}
-	go io.Copy(io.Discard, out) // ends with the demo
+	go io.Copy(io.Discard, out) // exits with the demo
 	return demo, pids
 }
 
-// waitForExit waits until no process of the list is there.
+// waitForExit waits until all the listed processes have exited.
 func waitForExit(t *testing.T, pids []int) {
 	t.Helper()
 	deadline := time.Now().Add(2 * time.Minute)
@@ -56,13 +57,13 @@ func waitForExit(t *testing.T, pids []int) {
 			if time.Now().After(deadline) {
 				t.Fatalf("process %d is still there", pid)
 			}
-			time.Sleep(20 * time.Millisecond) // a real process
+			time.Sleep(20 * time.Millisecond) // real time, because these are real processes
 		}
 	}
 }
 
-// isZombie reports whether a process has ended and nobody has asked how: an orphan
-// in a container without an init.
+// isZombie reports whether a process has exited but was not reaped. That happens to orphans in a
+// container without an init process.
 func isZombie(pid int) bool {
 	b, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
 	return err == nil && regexp.MustCompile(`\) Z `).Match(b)
@@ -84,6 +85,6 @@ func TestDemo_LeavesNoProcessWhenKilled(t *testing.T) {
 	if err := demo.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	demo.Wait() // it was killed
+	demo.Wait() // returns an error because it was killed
 	waitForExit(t, pids)
 }

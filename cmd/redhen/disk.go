@@ -45,7 +45,7 @@ func printDisks(w io.Writer, list []api.DataDisk) {
 	}
 }
 
-// boxDataWarning warns of a disk that a box kept its data on.
+// boxDataWarning returns a warning if the disk contains the data of a box, and "" otherwise.
 func boxDataWarning(d api.DataDisk) string {
 	if !d.MayHoldBoxData {
 		return ""
@@ -53,12 +53,13 @@ func boxDataWarning(d api.DataDisk) string {
 	return "; it has the data of a box, and what no other house keeps of that is lost when it is erased"
 }
 
-// promptDiskName asks for the name of a disk that is to be erased. The box refuses what is none.
+// promptDiskName asks the user to type the name of the disk that is to be erased. The box checks
+// the name and rejects a wrong or empty one.
 func (a *app) promptDiskName(device string, list []api.DataDisk) string {
 	for _, d := range list {
 		if d.Device == device {
 			fmt.Fprintf(a.stderr, "Everything on %s (%s) will be erased%s. Type its name, “%s”, to have that: ", d.Device, d.Description, boxDataWarning(d), d.Name)
-			line, _ := a.readPassword("Name of the disk") // no line is no name
+			line, _ := a.readPassword("Name of the disk") // a read error counts as an empty name
 			return line
 		}
 	}

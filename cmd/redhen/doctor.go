@@ -13,14 +13,14 @@ import (
 	"redhen/provision/p2p/netaddr"
 )
 
-// doctorReport are what doctor shows.
+// doctorReport is the output of "redhen doctor".
 type doctorReport struct {
 	Box    api.BoxInfo    `json:"box"`
 	Houses []status.House `json:"houses,omitempty"`
 	Faults []status.Fault `json:"faults,omitempty"`
 
 	PublicDHT status.DiscoveryStatus `json:"strangers"`
-	CircleKey string                 `json:"key,omitempty"` // of the circle, for a rented relay
+	CircleKey string                 `json:"key,omitempty"` // the circle's key, for a rented relay
 }
 
 func (a *app) doctorCommand() *cobra.Command {
@@ -53,6 +53,8 @@ func (a *app) doctorCommand() *cobra.Command {
 	return cmd
 }
 
+// setPublicDHT sets whether the box may use public DHT peers to find the other boxes. setting is
+// "on" or "off".
 func (a *app) setPublicDHT(ctx context.Context, setting string) error {
 	if setting != "on" && setting != "off" {
 		return &usageError{fmt.Errorf("--strangers %q: want on or off", setting)}
@@ -66,7 +68,7 @@ func (a *app) setPublicDHT(ctx context.Context, setting string) error {
 	return a.printDone("Strangers do not help this box any more.")
 }
 
-// writeText says how this box is called, how it reaches the others, and what is wrong.
+// writeText prints where this box can be reached, how it reaches the other houses, and any faults.
 func (f doctorReport) writeText(w io.Writer) {
 	if f.Box.WebAddress != "" {
 		fmt.Fprintf(w, "The pages are at %s\n", localWebURL(f.Box.WebAddress))
@@ -92,7 +94,7 @@ func (f doctorReport) writeText(w io.Writer) {
 	}
 }
 
-// describeAddresses says where other boxes may call this one.
+// describeAddresses describes the addresses at which other boxes can connect to this one.
 func describeAddresses(b api.BoxInfo) string {
 	var public, private []string
 	for _, a := range b.Addresses {
@@ -112,7 +114,8 @@ func describeAddresses(b api.BoxInfo) string {
 	return text + " It knows no address at which the internet could call it: it calls the others itself."
 }
 
-// describeReachability says how a house is reached, why not better, and what would help.
+// describeReachability describes how a house is reached, why there is no better route, and what
+// would help.
 func describeReachability(h status.House) string {
 	text := h.Name + ": " + h.Connection.Description + "."
 	if !h.Connection.Since.IsZero() && h.Connection.Kind != status.ConnOffline {

@@ -12,7 +12,7 @@ import (
 	"redhen/appliance/health/status"
 )
 
-// A person reads why a house is not reached better, and what would help.
+// The output explains why there is no better route to a house, and what would help.
 func TestDoctorReport_ExplainsReachability(t *testing.T) {
 	at := time.Date(2026, 11, 12, 14, 2, 0, 0, time.Local)
 	f := doctorReport{

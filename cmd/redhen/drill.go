@@ -58,7 +58,7 @@ func (a *app) runDrill(ctx context.Context, o api.DrillRequest) (err error) {
 	return a.printDrillReport(r)
 }
 
-// printDrillStep shows one step.
+// printDrillStep prints one progress step of a drill.
 func (a *app) printDrillStep(house string, s api.DrillProgress) {
 	switch {
 	case a.jsonOutput:
@@ -74,6 +74,8 @@ func (a *app) printDrillStep(house string, s api.DrillProgress) {
 	}
 }
 
+// formatDrillProof describes whether logging in, reading and writing worked at one box during a
+// drill.
 func formatDrillProof(p api.DrillBoxResult) string {
 	yesNo := func(ok bool) string {
 		if ok {

@@ -48,16 +48,17 @@ func (a *app) exportCommand() *cobra.Command {
 	}
 }
 
-// spaceExporter writes one space below one folder, and nowhere else whatever the names are.
+// spaceExporter writes one space into one local directory. It never writes outside that directory,
+// whatever the file names are.
 type spaceExporter struct {
 	client               *api.Client
 	space                string
 	root                 *os.Root
 	numFiles, numFolders int
 	retrier              zipstream.Retrier
-	tempName             string          // the name of a file until it is whole
-	tooDeepFolders       []api.FileEntry // folders whose path would be too long in their place
-	renamed, missing     []string        // a line each
+	tempName             string          // temporary name of a file until it is complete
+	tooDeepFolders       []api.FileEntry // folders that move to the top because their path would be too long
+	renamed, missing     []string        // one report line per entry
 }
 
 func newSpaceExporter(client *api.Client, space, dir string) (*spaceExporter, error) {
@@ -78,16 +79,18 @@ func newSpaceExporter(client *api.Client, space, dir string) (*spaceExporter, er
 	return &spaceExporter{client: client, space: space, root: root, tempName: "unfinished-" + rand.Text()[:8] + ".part"}, nil
 }
 
-// maxExportPathLen bounds the path of a folder, in bytes: programs open none of more than 4,096.
+// maxExportPathLen limits the length of a folder's path, in bytes. Programs cannot open a path of
+// more than 4,096 bytes.
 const maxExportPathLen = 3500
 
-// exportDir is a folder that is being written.
+// exportDir is a local directory that is being written, with the names that are taken in it.
 type exportDir struct {
 	path string
 	zipstream.NameAllocator
 }
 
-// exportAll writes what can be read and written. It fails only if it cannot begin, or ctx ends.
+// exportAll exports everything that can be read and written. It fails only if it cannot start or if
+// ctx is done.
 func (e *spaceExporter) exportAll(ctx context.Context) error {
 	if _, err := e.client.BoxInfo(ctx); err != nil {
 		return err
@@ -105,6 +108,7 @@ func (e *spaceExporter) exportAll(ctx context.Context) error {
 	return ctx.Err()
 }
 
+// exportEntries exports the entries of one folder, and records those that fail.
 func (e *spaceExporter) exportEntries(ctx context.Context, list []api.FileEntry, into *exportDir) {
 	for _, f := range list {
 		into.Reserve(f.Name)
@@ -127,7 +131,7 @@ func (e *spaceExporter) exportEntries(ctx context.Context, list []api.FileEntry,
 	}
 }
 
-// exportFolder writes a folder of the space, and what is below.
+// exportFolder exports a folder of the space recursively.
 func (e *spaceExporter) exportFolder(ctx context.Context, f api.FileEntry, into *exportDir) error {
 	list, err := e.listWithRetry(ctx, f.Path)
 	if err != nil {
@@ -149,9 +153,9 @@ func (e *spaceExporter) listWithRetry(ctx context.Context, dir string) (list []a
 	return list, err
 }
 
-// exportFile writes a file, which gets its name when it is whole.
+// exportFile exports a file. The file gets its final name only when it is complete.
 func (e *spaceExporter) exportFile(ctx context.Context, f api.FileEntry, into *exportDir) (err error) {
-	defer e.root.Remove(e.tempName) // gone when all went well
+	defer e.root.Remove(e.tempName) // after a success the file was already renamed
 	e.retrier.Do(ctx, func() bool {
 		var out *os.File
 		if out, err = e.root.Create(e.tempName); err == nil {
@@ -162,15 +166,16 @@ func (e *spaceExporter) exportFile(ctx context.Context, f api.FileEntry, into *e
 	if err != nil {
 		return err
 	}
-	e.root.Chtimes(e.tempName, f.ModTime, f.ModTime) // a disk that keeps no dates still has the bytes
+	e.root.Chtimes(e.tempName, f.ModTime, f.ModTime) // ignore the error: the content matters more than the timestamps
 	if _, err = e.createWithUsableName(f, into, func(at string) error { return e.root.Rename(e.tempName, at) }); err == nil {
 		e.numFiles++
 	}
 	return err
 }
 
-// createWithUsableName has something made under its name; where the disk refuses that, or takes it
-// for another one, under a mended name, or else a plain one.
+// createWithUsableName calls create with the entry's own name and returns the path that it used. If
+// the disk rejects the name or treats it as an existing one, it tries a sanitised name, and then a
+// short ASCII name.
 func (e *spaceExporter) createWithUsableName(f api.FileEntry, into *exportDir, create func(at string) error) (at string, err error) {
 	for try, name := range []string{f.Name, f.Name, zipstream.ASCIIName(f.Name)} {
 		if try > 0 {
@@ -190,13 +195,14 @@ func (e *spaceExporter) createWithUsableName(f api.FileEntry, into *exportDir, c
 	return at, err
 }
 
-// isRetryable reports whether to ask again may help.
+// isRetryable reports whether repeating the request may succeed.
 func isRetryable(err error) bool {
 	apiErr, ok := errors.AsType[*api.Error](err)
 	return ok && apiErr.Message != space.ExplainError(space.ErrNotFound).String() && apiErr.Message != space.ExplainError(space.ErrContentLost).String()
 }
 
-// recordMissing notes what is lacking, in the box's own words or the disk's.
+// recordMissing records an entry that could not be exported, with the error message of the box or
+// of the local disk.
 func (e *spaceExporter) recordMissing(f api.FileEntry, err error) {
 	name, reason := collation.DisplayName(f.Path), err.Error()
 	if f.IsDir {
@@ -208,7 +214,7 @@ func (e *spaceExporter) recordMissing(f api.FileEntry, err error) {
 	e.missing = append(e.missing, name+": "+reason)
 }
 
-// summary says what was written, and last what was not.
+// summary describes what was written. The entries that are missing come last.
 func (e *spaceExporter) summary(dir string) string {
 	text := fmt.Sprintf("%s in %s are in %s.", pluralize(e.numFiles, "file"), pluralize(e.numFolders, "folder"), dir)
 	if len(e.renamed) > 0 {
@@ -221,6 +227,7 @@ func (e *spaceExporter) summary(dir string) string {
 	return text
 }
 
+// pluralize returns n followed by the word, with an "s" added unless n is 1.
 func pluralize(n int, word string) string {
 	if n == 1 {
 		return "1 " + word

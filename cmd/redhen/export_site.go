@@ -13,6 +13,7 @@ import (
 	"redhen/appliance/frontend/api"
 )
 
+// siteRedirectHTML is a page that redirects to the front page of the exported site.
 const siteRedirectHTML = `<!doctype html>
 <meta charset="utf-8">
 <meta http-equiv="refresh" content="0; url=` + draft.ExportPagesDir + `/index.html">
@@ -20,10 +21,11 @@ const siteRedirectHTML = `<!doctype html>
 <a href="` + draft.ExportPagesDir + `/index.html">` + draft.ExportPagesDir + `/index.html</a>
 `
 
-// addStaticSite adds to the export of a site its pages as they open without a box, and reports whether it has.
+// addStaticSite adds static pages, which open without a box, to the export of a site. It reports
+// whether it added them.
 func (e *spaceExporter) addStaticSite(ctx context.Context) bool {
 	var names []string
-	_ = fs.WalkDir(e.root.FS(), site.PublicDir[1:], func(name string, d fs.DirEntry, err error) error { // what is missing was told
+	_ = fs.WalkDir(e.root.FS(), site.PublicDir[1:], func(name string, d fs.DirEntry, err error) error { // missing files were already reported
 		if err == nil && !d.IsDir() {
 			names = append(names, strings.TrimPrefix("/"+name, site.PublicDir+"/"))
 		}
@@ -32,7 +34,7 @@ func (e *spaceExporter) addStaticSite(ctx context.Context) bool {
 	if len(names) == 0 {
 		return false
 	}
-	sites, err := e.client.Sites(ctx) // a box of an earlier release has none
+	sites, err := e.client.Sites(ctx) // a box that runs an earlier release has no sites
 	if err != nil || !slices.ContainsFunc(sites, func(s api.Site) bool { return s.Name == e.space }) {
 		return false
 	}

@@ -17,7 +17,7 @@ import (
 
 func TestExport_ContinuesAfterErrorsAndLeavesNoTempFile(t *testing.T) {
 	state, out := t.TempDir(), t.TempDir()
-	long := strings.Repeat("x", 256) // the only one that this disk refuses
+	long := strings.Repeat("x", 256) // the only name that the local disk rejects
 	l, err := api.Listen(state)
 	if err != nil {
 		t.Fatal(err)

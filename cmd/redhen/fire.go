@@ -13,6 +13,8 @@ import (
 	"redhen/cmd/redhen/fire"
 )
 
+// fireCommand returns "redhen fire", which simulates the loss of a house on this machine and checks
+// that no data is lost.
 func (a *app) fireCommand() *cobra.Command {
 	var times, files, houses int
 	var seed uint64

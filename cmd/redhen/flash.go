@@ -20,7 +20,7 @@ import (
 	"redhen/provision/seed"
 )
 
-// flashFlags are the flags of redhen flash.
+// flashFlags holds the flags of "redhen flash".
 type flashFlags struct {
 	image, imageSHA256, settingsFile, giftCardPath               string
 	circle, house, box, keeper, ticket, timeZone, country        string
@@ -102,7 +102,7 @@ func (a *app) runFlash(cmd *cobra.Command, targetPath string, f flashFlags) erro
 	return a.printDone("The card is written: %s. %s", target.Description, message)
 }
 
-// openImage opens the image that is to be written, and looks who signed it.
+// openImage opens the image that is to be written and verifies its signature.
 func (a *app) openImage(ctx context.Context, f flashFlags) (image *os.File, err error) {
 	switch {
 	case f.image == "own":
@@ -126,7 +126,8 @@ func (a *app) openImage(ctx context.Context, f flashFlags) (image *os.File, err 
 	return image, nil
 }
 
-// loadSigningKeys are the keys in files or, without any, those that this box trusts.
+// loadSigningKeys returns the public keys in the given files. Without files it returns the keys
+// that this box trusts.
 func loadSigningKeys(files []string) (keys []ed25519.PublicKey, err error) {
 	for _, path := range files {
 		k, err := flash.ReadPublicKey(path)
@@ -141,7 +142,7 @@ func loadSigningKeys(files []string) (keys []ed25519.PublicKey, err error) {
 	return keys, nil
 }
 
-// imageOfRunningSystem makes an image of the system that runs here.
+// imageOfRunningSystem creates an image of the system that runs on this box.
 func (a *app) imageOfRunningSystem(ctx context.Context) (*os.File, error) {
 	here, err := update.LocalConfig()
 	if err != nil {
@@ -151,7 +152,8 @@ func (a *app) imageOfRunningSystem(ctx context.Context) (*os.File, error) {
 	return flash.NewRunningSystem(here.Running, own.RunningSlot(), own.BootDir, own.RootDevice(own.RunningSlot()), a.stateDir).BuildImage(ctx)
 }
 
-// buildSeed makes the seed of the flags, checked as the box will check it.
+// buildSeed builds the seed (the settings on the SD card) from the flags, and validates it as the
+// box will.
 func (a *app) buildSeed(f flashFlags) (seed.Seed, error) {
 	s := seed.Seed{
 		CircleName: f.circle, HouseName: f.house, BoxName: f.box, KeeperLogin: f.keeper, Ticket: seed.Secret(f.ticket), TimeZone: f.timeZone, Country: f.country,
@@ -185,7 +187,7 @@ func (a *app) buildSeed(f flashFlags) (seed.Seed, error) {
 	return s.MergeOver(file), nil
 }
 
-// confirmErase asks at a keyboard whether everything on a card may be lost.
+// confirmErase asks the user to confirm that everything on an SD card may be erased.
 func (a *app) confirmErase(t flash.Target, assumeYes bool) error {
 	if assumeYes || !t.IsDevice {
 		return nil
@@ -194,14 +196,14 @@ func (a *app) confirmErase(t flash.Target, assumeYes bool) error {
 		fmt.Fprintln(a.stderr, "A box has kept its data there. What no other house keeps of that is lost with it.")
 	}
 	fmt.Fprintf(a.stderr, "Everything on %s (%s) will be lost. Write to it? Type yes: ", t.Path, t.Description)
-	line, _ := a.readPassword("Type yes") // no line is no yes
+	line, _ := a.readPassword("Type yes") // a read error counts as no
 	if strings.TrimSpace(line) == "yes" {
 		return nil
 	}
 	return &api.Error{Code: "not-agreed", Message: "Nothing was written. Type yes when asked, or add --yes."}
 }
 
-// progressPrinter tells how far it is, in steps of ten per cent.
+// progressPrinter returns a callback that prints the progress in steps of ten percent.
 func (a *app) progressPrinter() card.ProgressFunc {
 	last := ""
 	return func(stage card.WriteStage, done, size int64) {
@@ -212,7 +214,7 @@ func (a *app) progressPrinter() card.ProgressFunc {
 	}
 }
 
-// explainFlashError turns an error of the flash package into a person's words.
+// explainFlashError converts an error of package flash into a message for the user.
 func explainFlashError(err error) error {
 	if r, ok := errors.AsType[*flash.RefusedError](err); ok {
 		return &api.Error{Code: "refused", Message: r.Message}

@@ -14,7 +14,7 @@ import (
 	"redhen/images/disk/flash"
 )
 
-// giftFlags are the flags of redhen gift.
+// giftFlags holds the flags of "redhen gift".
 type giftFlags struct {
 	request                    api.GiftRequest
 	wifiSSID, country          string
@@ -70,12 +70,12 @@ func (a *app) createGift(cmd *cobra.Command, f giftFlags) error {
 		}
 		f.request.WifiNetworks = []api.WifiNetwork{w}
 	}
-	for _, name := range []string{f.settingsPath, f.giftCardPath} { // before a ticket is made
+	for _, name := range []string{f.settingsPath, f.giftCardPath} { // check before a ticket is issued
 		if _, err := os.Lstat(name); name != "" && !errors.Is(err, fs.ErrNotExist) {
 			return &usageError{fmt.Errorf("%s is there already: name a file that is not", name)}
 		}
 	}
-	target, _ := flash.CheckTarget(os.DirFS("/"), f.request.TargetDevice) // what cannot be written, the box refuses
+	target, _ := flash.CheckTarget(os.DirFS("/"), f.request.TargetDevice) // the box itself rejects a target that cannot be written
 	if err := a.confirmErase(flash.Target{Path: f.request.TargetDevice, IsDevice: f.request.TargetDevice != "", Description: "in this box's reader", HasBoxData: target.HasBoxData}, f.assumeYes); err != nil {
 		return err
 	}
@@ -85,13 +85,13 @@ func (a *app) createGift(cmd *cobra.Command, f giftFlags) error {
 	}
 	for name, content := range map[string]string{f.settingsPath: g.Seed, f.giftCardPath: g.GiftCardHTML} {
 		if content == "" {
-			continue // it is on the card
+			continue // the settings were written to the SD card
 		}
 		if err := writeNewPrivateFile(name, content); err != nil {
 			return &api.Error{Code: "no-file", Message: fmt.Sprintf("The gift could not be written: %v. The circle was not changed, but its invite %s is open. Take it back with redhen invite --revoke, then try again elsewhere.", err, g.Ticket)}
 		}
 	}
-	g.Seed, g.GiftCardHTML = f.settingsPath, f.giftCardPath // secrets are in the files alone
+	g.Seed, g.GiftCardHTML = f.settingsPath, f.giftCardPath // print the file names, so the secrets stay in the files
 	return a.printResult(g, func(w io.Writer) { printGift(w, f, g) })
 }
 
@@ -115,7 +115,8 @@ func (a *app) cardsCommand() *cobra.Command {
 	}
 }
 
-// writeNewPrivateFile writes a file for its owner only; none without a name.
+// writeNewPrivateFile creates a file that only its owner can read, and fails if the file exists. It
+// does nothing if name is empty.
 func writeNewPrivateFile(name, content string) error {
 	if name == "" {
 		return nil

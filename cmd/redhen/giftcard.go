@@ -12,11 +12,13 @@ import (
 	"redhen/provision/seed"
 )
 
-// giftCardFile is the gift card that goes with a card for a box; zero where none is needed.
+// giftCardFile is the printable gift card that accompanies the SD card of a box. It is zero if no
+// gift card is needed.
 type giftCardFile struct{ path, html, claimCode string }
 
-// newGiftCardFile makes the gift card of a box that joins by itself, and puts the hash of its code
-// into the seed. Without a file to write to it makes none where somebody has a code already.
+// newGiftCardFile creates the gift card for a box that joins a circle by itself, and stores the
+// hash of the card's claim code in the seed. If no file is named and the seed already has a claim
+// code, it creates no card.
 func newGiftCardFile(s *seed.Seed, file string) (p giftCardFile, err error) {
 	isGift := s.Ticket != "" && s.HouseName != "" && s.BoxName != ""
 	switch {
@@ -43,7 +45,8 @@ func newGiftCardFile(s *seed.Seed, file string) (p giftCardFile, err error) {
 	return giftCardFile{file, string(page), code}, err
 }
 
-// write writes the page, before the box's card is written: without its code nobody gets in.
+// write writes the gift card to its file. It is called before the SD card is written, because
+// nobody can claim the box without the code on the gift card.
 func (p giftCardFile) write() error {
 	if err := writeNewPrivateFile(p.path, p.html); err != nil {
 		return &api.Error{Code: "no-file", Message: fmt.Sprintf("The gift card could not be written: %v. Nothing else was changed. Name another file with --card.", err)}
@@ -51,7 +54,7 @@ func (p giftCardFile) write() error {
 	return nil
 }
 
-// remove removes the page of a box that came to nothing.
+// remove deletes the gift card's file after writing the SD card has failed.
 func (p giftCardFile) remove() {
 	if p.path != "" {
 		os.Remove(p.path)

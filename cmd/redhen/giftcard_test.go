@@ -10,8 +10,8 @@ import (
 	"redhen/provision/seed"
 )
 
-// Who flashes a gift gets the card for it: its code is the one that the box knows, and the
-// ticket is not on it.
+// Flashing a gift produces a gift card. The card's claim code matches the hash in the box's
+// settings, and the card does not contain the ticket.
 func TestGiftCardFile_MatchesSeed(t *testing.T) {
 	t.Chdir(t.TempDir())
 	s := seed.Seed{HouseName: "Oak Street", BoxName: "oak", Ticket: "the ticket", Wifi: []seed.Wifi{{SSID: "Attic"}}}

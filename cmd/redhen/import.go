@@ -48,7 +48,8 @@ func (a *app) importCommand() *cobra.Command {
 	return cmd
 }
 
-// photoImporter reads photos on this machine and sends them to the box, which may see no disks.
+// photoImporter reads photos on this machine and sends them to the box, which may have no access to
+// the local disks.
 type photoImporter struct {
 	*app
 	translator *i18n.Translator
@@ -57,7 +58,7 @@ type photoImporter struct {
 	photoStore api.ImportClient
 }
 
-// selectSpace finds out whose photos they are.
+// selectSpace determines the user whose space receives the photos.
 func (i *photoImporter) selectSpace(ctx context.Context) error {
 	all, err := i.apiClient().Spaces(ctx)
 	if err != nil {
@@ -79,7 +80,8 @@ func (i *photoImporter) selectSpace(ctx context.Context) error {
 	return nil
 }
 
-// resolveImportSources returns the paths of what was named, and what to call them together.
+// resolveImportSources returns the absolute paths of the arguments, and a title for the import as a
+// whole.
 func resolveImportSources(args []string) (paths []string, title string, err error) {
 	for _, arg := range args {
 		p, err := filepath.Abs(arg)
@@ -95,11 +97,13 @@ func resolveImportSources(args []string) (paths []string, title string, err erro
 	return slices.Compact(paths), importer.SourceTitle(filepath.Base(paths[0])), nil
 }
 
-// sourcesPresentFunc returns what reports whether the paths are still what they are now: an unplugged disk leaves an empty folder.
+// sourcesPresentFunc returns a function that reports whether the paths still refer to the same
+// files as now. Checking that they exist is not enough, because an unplugged disk leaves an empty
+// mount point.
 func sourcesPresentFunc(paths []string) func() bool {
 	before := make([]os.FileInfo, len(paths))
 	for n, p := range paths {
-		before[n], _ = os.Stat(p) // nil is like nothing
+		before[n], _ = os.Stat(p) // on error the info is nil, which matches no file
 	}
 	return func() bool {
 		for n, p := range paths {
@@ -133,7 +137,7 @@ func (i *photoImporter) run(ctx context.Context, args []string) error {
 	}
 	cfg.OnProgress = i.throttledProgress(i.copyProgressFormatter(plan.Stats))
 	err = plan.Copy(ctx, cfg)
-	reportCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute) // what came can be undone, however it ended
+	reportCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute) // write the report in any case, so the import can be undone
 	defer cancel()
 	report, reportErr := plan.SaveReport(reportCtx, i.photoStore, cmp.Or(i18n.ForLanguage(destination.Language), i.translator), title)
 	if err = cmp.Or(err, reportErr); err != nil {
@@ -142,7 +146,8 @@ func (i *photoImporter) run(ctx context.Context, args []string) error {
 	return i.printSummary(ctx, plan, report)
 }
 
-// confirmPlan says what was found, and returns nil for a yes.
+// confirmPlan prints what the scan found and asks for confirmation. It returns nil if the import
+// may go ahead.
 func (i *photoImporter) confirmPlan(plan *importer.Plan) error {
 	text := strings.Join(append([]string{plan.ContentsMessage(i.translator)}, plan.PreviewMessages(i.translator)...), "\n")
 	if plan.Photos+plan.Videos == 0 {
@@ -153,17 +158,18 @@ func (i *photoImporter) confirmPlan(plan *importer.Plan) error {
 		return nil
 	}
 	fmt.Fprintf(sanitizingWriter{i.stderr}, "Bring them in for %s? Type yes: ", i.space)
-	line, _ := bufio.NewReader(io.LimitReader(i.stdin, maxPasswordBytes)).ReadString('\n') // no line is no yes
+	line, _ := bufio.NewReader(io.LimitReader(i.stdin, maxPasswordBytes)).ReadString('\n') // a read error counts as no
 	if !slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(line))) {
 		return &api.Error{Code: "import", Message: "Nothing was brought in. To have it done, type yes, or add --yes."}
 	}
 	return nil
 }
 
-// importProgressInterval is how often it is said how far an import is.
+// importProgressInterval is how often the progress of an import is printed.
 const importProgressInterval = 5 * time.Second
 
-// throttledProgress returns what prints a line from time to time.
+// throttledProgress returns a progress callback that prints a line at most once per
+// importProgressInterval.
 func (i *photoImporter) throttledProgress(line func(t importer.Stats, elapsed time.Duration) string) func(importer.Stats) {
 	start := time.Now()
 	last := start
@@ -175,6 +181,8 @@ func (i *photoImporter) throttledProgress(line func(t importer.Stats, elapsed ti
 	}
 }
 
+// copyProgressFormatter returns a function that formats the progress of copying, with an estimate
+// of the remaining time if there is one.
 func (i *photoImporter) copyProgressFormatter(initial importer.Stats) func(importer.Stats, time.Duration) string {
 	return func(t importer.Stats, elapsed time.Duration) string {
 		if remaining, ok := t.EstimateRemaining(initial, elapsed); ok {
@@ -184,7 +192,7 @@ func (i *photoImporter) copyProgressFormatter(initial importer.Stats) func(impor
 	}
 }
 
-// explainError puts into words why an import did not end.
+// explainError converts the error that stopped an import into a message for the user.
 func (i *photoImporter) explainError(err error, t importer.Stats) error {
 	const again = " Then run the same command again: it goes on."
 	switch {
@@ -198,7 +206,7 @@ func (i *photoImporter) explainError(err error, t importer.Stats) error {
 	return err
 }
 
-// printSummary says what became of all, and last what could not be read.
+// printSummary prints the result of the import. The files that could not be read come last.
 func (i *photoImporter) printSummary(ctx context.Context, plan *importer.Plan, report string) error {
 	r, err := i.apiClient().Status(ctx)
 	lines := append(plan.ResultMessages(i.translator), "The report is "+report[1:]+".")

@@ -45,7 +45,8 @@ func (a *app) installCommand() *cobra.Command {
 	return cmd
 }
 
-// installRelay checks the flags as redhen relay does; all may be left as they were before.
+// installRelay validates the flags as "redhen relay" does and installs the relay. Any flag may be
+// omitted to keep its previous value.
 func (a *app) installRelay(ctx context.Context, c install.Config, f relayFlags) error {
 	if c.HTTPAddr != "" {
 		return &usageError{fmt.Errorf("--http is for a box: a relay has no pages")}
@@ -73,7 +74,7 @@ func (a *app) uninstallCommand() *cobra.Command {
 	return cmd
 }
 
-// withLocalMachine is the one that the command runs on.
+// withLocalMachine completes c with the output, the user ID and the command runner of this machine.
 func (a *app) withLocalMachine(c install.Config) install.Config {
 	c.Out, c.UID = a.stdout, os.Geteuid()
 	c.RunCommand = func(ctx context.Context, name string, args ...string) error {
@@ -86,7 +87,7 @@ func (a *app) withLocalMachine(c install.Config) install.Config {
 	return c
 }
 
-// explainInstallError says why a machine did not become a box, or did not stop being one.
+// explainInstallError converts an error of installing or uninstalling into a message for the user.
 func explainInstallError(err error) error {
 	newError := func(code, format string, args ...any) error {
 		return &api.Error{Code: code, Message: fmt.Sprintf(format, args...)}

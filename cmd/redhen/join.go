@@ -38,7 +38,8 @@ func (a *app) joinCommand() *cobra.Command {
 	return cmd
 }
 
-// addSameHouseHint says at the command line how to name a house that is there.
+// addSameHouseHint adds a hint about --same-house to the error that says that the house already
+// exists.
 func addSameHouseHint(err error) error {
 	e, ok := errors.AsType[*api.Error](err)
 	if !ok || e.Code != circle.ReasonHouseExists {
@@ -47,7 +48,7 @@ func addSameHouseHint(err error) error {
 	return &api.Error{Code: e.Code, Message: e.Message + " (The same house: --same-house.)"}
 }
 
-// joinProgressPrinter shows the steps of joining, each change once.
+// joinProgressPrinter prints the progress of joining a circle. It prints each change once.
 type joinProgressPrinter struct {
 	app      *app
 	lastStep api.JoinProgress
@@ -75,7 +76,7 @@ func (t *joinProgressPrinter) printStep(s api.JoinProgress) {
 	}
 }
 
-// formatVerificationWords shows the words that two people compare.
+// formatVerificationWords formats the verification words that two users compare during pairing.
 func formatVerificationWords(words []api.VerificationWord) string {
 	var parts []string
 	for _, w := range words {

@@ -28,7 +28,8 @@ func (a *app) keeperCommand() *cobra.Command {
 	return cmd
 }
 
-// signedCommandSpec is a command that somebody signs with their password.
+// signedCommandSpec describes a subcommand of "redhen keeper" that a user signs with their
+// password.
 type signedCommandSpec struct {
 	action, use, shortHelp string
 	numArgs                int

@@ -13,6 +13,8 @@ import (
 	"redhen/appliance/frontend/api"
 )
 
+// declareLostCommand returns "redhen gone", which declares a box permanently lost and removes it
+// from the circle.
 func (a *app) declareLostCommand() *cobra.Command {
 	var g api.DeclareLostRequest
 	cmd := &cobra.Command{
@@ -79,8 +81,8 @@ func (a *app) declareLost(ctx context.Context, g api.DeclareLostRequest) (err er
 	return a.printDone("%s is out of the circle. redhen status tells how far the new copies are.", g.Box)
 }
 
-// confirmLostBox shows what is known and what may be lost, and returns the name of the
-// house that the person typed.
+// confirmLostBox shows what is known about the box and what may be lost with it. It returns the
+// house name that the user typed as confirmation.
 func (a *app) confirmLostBox(ctx context.Context, g api.DeclareLostRequest) (string, error) {
 	preview, err := a.apiClient().PreviewLostBox(ctx, g.Box, g.Stolen)
 	if err != nil {
@@ -102,7 +104,7 @@ func (a *app) confirmLostBox(ctx context.Context, g api.DeclareLostRequest) (str
 	return line, nil
 }
 
-// readLine reads a line of at most 255 bytes, and nothing behind it.
+// readLine reads one line of at most 255 bytes. It does not read past the end of the line.
 func readLine(f *os.File) (string, error) {
 	var line []byte
 	for b := make([]byte, 1); len(line) < 255; {

@@ -1,4 +1,4 @@
-// Command redhen runs a box, and is how a person at a keyboard talks to one.
+// Command redhen runs a box and is the command-line client for a running box.
 package main
 
 import (
@@ -15,9 +15,9 @@ import (
 )
 
 func main() {
-	cobra.EnableCommandSorting = false // each group is in the order of use
+	cobra.EnableCommandSorting = false // each group is listed in order of use
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // a second Ctrl-C ends the process at once
+	context.AfterFunc(ctx, stop) // a second Ctrl-C kills the process at once
 	err := run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
 	if err != nil {
 		fmt.Fprintln(sanitizingWriter{os.Stderr}, "redhen:", userMessage(err))
@@ -25,9 +25,9 @@ func main() {
 	os.Exit(exitCode(err))
 }
 
-// run carries one command out.
+// run executes one command line.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) error {
-	if len(args) == 1 && args[0] == thumbnail.ChildCommand { // for a box, not for people
+	if len(args) == 1 && args[0] == thumbnail.ChildCommand { // an internal command that a box starts
 		return thumbnail.RunChild(stdin, stdout)
 	}
 	a := &app{args: args, stdin: stdin, stdout: stdout, stderr: stderr}

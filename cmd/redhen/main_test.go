@@ -32,7 +32,8 @@ func TestScripts(t *testing.T) {
 	})
 }
 
-// scriptExpectExitCode N PROGRAM ARGS…: the program ends with that exit code.
+// scriptExpectExitCode implements the script command "exits N PROGRAM ARGS…". It checks that the
+// program exits with code N.
 func scriptExpectExitCode(ts *testscript.TestScript, neg bool, args []string) {
 	want, err := strconv.Atoi(args[0])
 	ts.Check(err)
@@ -48,8 +49,9 @@ func scriptExpectExitCode(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// scriptRetryUntilMatch PATTERN PROGRAM ARGS…: the program says so in the end, on either output. What one
-// box has done another one hears of a little later.
+// scriptRetryUntilMatch implements the script command "until PATTERN PROGRAM ARGS…". It reruns the
+// program until its standard output or standard error matches the pattern. Scripts need it because
+// a change at one box reaches the others a little later.
 func scriptRetryUntilMatch(ts *testscript.TestScript, _ bool, args []string) {
 	wanted, err := regexp.Compile("(?m)" + args[0])
 	ts.Check(err)
@@ -62,7 +64,8 @@ func scriptRetryUntilMatch(ts *testscript.TestScript, _ bool, args []string) {
 	})
 }
 
-// scriptWaitForBox DIR: a box answers on the state directory.
+// scriptWaitForBox implements the script command "awaitbox DIR". It waits until a box answers on
+// the state directory.
 func scriptWaitForBox(ts *testscript.TestScript, _ bool, args []string) {
 	retryUntilSuccess(ts, "box on "+args[0], func(ctx context.Context) error {
 		_, err := api.NewClient(ts.MkAbs(args[0])).BoxInfo(ctx)
@@ -70,7 +73,8 @@ func scriptWaitForBox(ts *testscript.TestScript, _ bool, args []string) {
 	})
 }
 
-// scriptWaitForCircle DIR: the box is in a circle, and knows it.
+// scriptWaitForCircle implements the script command "awaitcircle DIR". It waits until the box
+// reports that it is in a circle.
 func scriptWaitForCircle(ts *testscript.TestScript, _ bool, args []string) {
 	retryUntilSuccess(ts, args[0]+" in a circle", func(ctx context.Context) error {
 		b, err := api.NewClient(ts.MkAbs(args[0])).BoxInfo(ctx)
@@ -81,7 +85,8 @@ func scriptWaitForCircle(ts *testscript.TestScript, _ bool, args []string) {
 	})
 }
 
-// scriptWaitForJoinRequest DIR BOX: a box of that name waits to be let in.
+// scriptWaitForJoinRequest implements the script command "awaitwaiting DIR BOX". It waits until a
+// box with that name is waiting for approval.
 func scriptWaitForJoinRequest(ts *testscript.TestScript, _ bool, args []string) {
 	retryUntilSuccess(ts, args[1]+" at the door", func(ctx context.Context) error {
 		inv, err := api.NewClient(ts.MkAbs(args[0])).Invites(ctx)
@@ -105,12 +110,12 @@ func retryUntilSuccess(ts *testscript.TestScript, what string, try func(context.
 		if ctx.Err() != nil {
 			ts.Fatalf("%s: %v", what, err)
 		}
-		time.Sleep(20 * time.Millisecond) // a real process
+		time.Sleep(20 * time.Millisecond) // real time, because the box is a real process
 	}
 }
 
-// scriptUpload DIR LOGIN PASSWORD PATH TEXT: puts a line as a file through the box's WebDAV door;
-// without TEXT makes a folder.
+// scriptUpload implements the script command "upload DIR LOGIN PASSWORD PATH TEXT". It uploads TEXT
+// as a one-line file through the box's WebDAV frontend. Without TEXT it creates a folder.
 func scriptUpload(ts *testscript.TestScript, _ bool, args []string) {
 	box, err := api.NewClient(ts.MkAbs(args[0])).BoxInfo(context.Background())
 	ts.Check(err)
@@ -129,7 +134,8 @@ func scriptUpload(ts *testscript.TestScript, _ bool, args []string) {
 	}
 }
 
-// scriptCreateTicket DIR NAME [waived]: makes a ticket and puts it into the variables NAME and NAME_ID.
+// scriptCreateTicket implements the script command "ticket DIR NAME", with the optional third
+// argument "waived". It creates a ticket and stores it in the variables NAME and NAME_ID.
 func scriptCreateTicket(ts *testscript.TestScript, _ bool, args []string) {
 	t, err := api.NewClient(ts.MkAbs(args[0])).InviteBox(context.Background(), api.InviteBoxRequest{AutoApprove: len(args) > 2})
 	ts.Check(err)

@@ -15,6 +15,7 @@ import (
 	"redhen/appliance/frontend/api"
 )
 
+// mergeCommand returns "redhen marry", which merges two circles into one.
 func (a *app) mergeCommand() *cobra.Command {
 	var m api.MergeRequest
 	var agree, cancelMerge bool
@@ -61,6 +62,7 @@ func (a *app) mergeCommand() *cobra.Command {
 	return cmd
 }
 
+// printDoneIfOK returns err if it is not nil, and otherwise prints text as the command's result.
 func (a *app) printDoneIfOK(err error, text string) error {
 	if err != nil {
 		return err
@@ -68,6 +70,8 @@ func (a *app) printDoneIfOK(err error, text string) error {
 	return a.printDone("%s", text)
 }
 
+// proposeMerge prints a preview of the merge. If a keeper is named, it also asks the other circle
+// for the merge.
 func (a *app) proposeMerge(ctx context.Context, m api.MergeRequest) error {
 	preview, err := a.apiClient().PreviewMerge(ctx, m.Ticket)
 	if err != nil {
@@ -91,6 +95,8 @@ func (a *app) agreeToMerge(ctx context.Context, m api.MergeRequest) error {
 	return a.signMerge(ctx, *pending.Preview, m, "You have agreed for your boxes. redhen merge tells how it stands.")
 }
 
+// signMerge prints the preview, reads the keeper's password and submits the keeper's signature for
+// the merge.
 func (a *app) signMerge(ctx context.Context, preview circlemerge.PreviewText, m api.MergeRequest, doneMessage string) (err error) {
 	printMergePreview(a.stderr, preview)
 	if m.Password, err = a.readPassword("Password of " + m.Keeper); err != nil {

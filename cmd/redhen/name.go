@@ -13,6 +13,7 @@ import (
 	"redhen/appliance/public/domain"
 )
 
+// domainCommand returns "redhen name", which manages the circle's public domain name.
 func (a *app) domainCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "name", Short: "The name by which the circle is opened from everywhere", Args: cobra.NoArgs,
@@ -116,7 +117,7 @@ func (a *app) setDomain(ctx context.Context, f domainFlags) error {
 	return a.printDone("The circle is called %s now. In a few minutes it can be opened at https://%s/, if a house is reached from outside: redhen name tells.", f.settings.Domain, f.settings.Domain)
 }
 
-// printDomainStatus says what a person wants to know of the name.
+// printDomainStatus prints the status of the circle's public domain name and its certificate.
 func printDomainStatus(w io.Writer, n api.DomainStatus) {
 	if n.Domain == "" {
 		fmt.Fprintln(w, "The circle has no public name. Everything at home works without. For a free one: redhen name set --help")

@@ -6,13 +6,13 @@ import (
 	"regexp"
 )
 
-// terminalControlPattern matches what a terminal would act on: control characters but line feed and tab, and
-// those that reverse the direction of text. The two colour codes of QR codes are matched whole, so
-// that they can be let through.
+// terminalControlPattern matches what a terminal would act on: control characters other than line
+// feed and tab, and characters that reverse the direction of text. The two colour codes of QR codes
+// are matched whole, so that they can be let through.
 var terminalControlPattern = regexp.MustCompile("\x1b\\[38;5;16;48;5;231m|\x1b\\[0m|[\x00-\x08\x0b-\x1f\x7f-\u009f\u202a-\u202e\u2066-\u2069]")
 
-// sanitizingWriter is a writer for text that may contain names from files, archives or other people. It
-// replaces control characters, and bytes that are not UTF-8.
+// sanitizingWriter is a writer for text that may contain names from files, archives or other users.
+// It replaces control characters and bytes that are not UTF-8.
 type sanitizingWriter struct{ io.Writer }
 
 func (p sanitizingWriter) Write(b []byte) (int, error) {

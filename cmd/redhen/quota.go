@@ -12,6 +12,8 @@ import (
 	"redhen/appliance/health/status"
 )
 
+// quotaCommand returns "redhen room", which shows or sets the storage quota that this box gives to
+// others.
 func (a *app) quotaCommand() *cobra.Command {
 	var login string
 	cmd := &cobra.Command{
@@ -28,7 +30,8 @@ func (a *app) quotaCommand() *cobra.Command {
 	return cmd
 }
 
-// getOrSetQuota sets the room where a figure is given.
+// getOrSetQuota returns the current quotas. If args contains a size or "all", it sets the quota
+// first.
 func (a *app) getOrSetQuota(cmd *cobra.Command, login string, args []string) (api.BoxQuota, error) {
 	switch {
 	case len(args) == 0 && login != "":

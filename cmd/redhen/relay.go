@@ -18,6 +18,7 @@ import (
 	"redhen/provision/ident"
 )
 
+// relayFlags holds the flags of "redhen relay".
 type relayFlags struct {
 	allowedCircles        []string
 	p2pPort, dailyLimitGB int
@@ -39,7 +40,7 @@ func (a *app) relayCommand() *cobra.Command {
 	return cmd
 }
 
-// addSharedFlags adds the flags that redhen install --relay has too.
+// addSharedFlags adds the flags that "redhen relay" shares with "redhen install --relay".
 func (f *relayFlags) addSharedFlags(cmd *cobra.Command) {
 	cmd.Flags().StringSliceVar(&f.allowedCircles, "allow", nil, "key of a circle that may use the relay, as redhen doctor tells it")
 	cmd.Flags().IntVar(&f.dailyLimitGB, "daily-gb", 0, "gigabytes that the relay passes on for each circle in a day (0 = no bound)")
@@ -76,7 +77,8 @@ func (f relayFlags) config(dir string, logOutput io.Writer) (relay.Config, error
 	return cfg, nil
 }
 
-// visitorAddrs are where visitors come in and where they are led there from.
+// visitorAddrs returns the address of the HTTPS listener for visitors, and that of the HTTP
+// listener that redirects to it.
 func (f relayFlags) visitorAddrs() (https, http string) {
 	https, http = f.httpsAddr, f.httpAddr
 	if https == autoHTTPS {
@@ -118,7 +120,8 @@ func (a *app) runRelay(ctx context.Context, f relayFlags) error {
 	return r.Run(ctx)
 }
 
-// explainClosedListeners say why doors for visitors are closed, and what would open them.
+// explainClosedListeners returns a message for each visitor listener that could not be opened. The
+// message gives the cause and the remedy.
 func explainClosedListeners(closed []relay.ListenFailure) []string {
 	messages := []string{}
 	for _, c := range closed {

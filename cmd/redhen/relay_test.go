@@ -13,7 +13,8 @@ import (
 	"redhen/appliance/public/relay"
 )
 
-// Rule: a relay takes visitors at 443 and 80 by itself; port 80 is nothing without 443.
+// By default a relay listens for visitors on ports 443 and 80. It opens port 80 only together with
+// port 443.
 func TestRelayFlags_VisitorAddrs(t *testing.T) {
 	for _, c := range []struct {
 		flags       relayFlags

@@ -13,6 +13,8 @@ import (
 	"redhen/provision/statedir"
 )
 
+// markRestoredCommand returns "redhen restored", which marks the box as restored from an old backup
+// so that sync clients do not delete missing files.
 func (a *app) markRestoredCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "restored", Short: "Say that this box was restored from an old copy, so that sync apps delete nothing", Args: cobra.NoArgs,

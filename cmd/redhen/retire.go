@@ -55,7 +55,7 @@ func (a *app) retireCommand() *cobra.Command {
 	return cmd
 }
 
-// formatRetireProgress says what a box that leaves has left to do.
+// formatRetireProgress describes what a retiring box still has to move to other houses.
 func formatRetireProgress(r api.RetireProgress) string {
 	var remaining []string
 	if r.UnreplicatedChanges > 0 {

@@ -8,7 +8,7 @@ import (
 	"redhen/appliance/frontend/api"
 )
 
-// TestFormatRetireProgress: nothing is told by a zero.
+// The progress message omits counts that are zero.
 func TestFormatRetireProgress(t *testing.T) {
 	for _, c := range []struct {
 		r    api.RetireProgress

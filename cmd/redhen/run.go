@@ -30,7 +30,7 @@ import (
 	"redhen/raftnode/storage/raftlog"
 )
 
-// runFlags are the flags of redhen run.
+// runFlags holds the flags of "redhen run".
 type runFlags struct {
 	httpAddr, listenIP, logLevel  string
 	httpsAddr                     string
@@ -67,7 +67,7 @@ func (a *app) runCommand() *cobra.Command {
 	cmd.Flags().DurationVar(&f.certCheckInterval, "renew-look", 0, "how often certificates are looked at (default 10m)")
 	cmd.Flags().DurationVar(&f.alertDelay, "alarm-hour", 0, "how long something grave lasts before people are told (default 1h)")
 	cmd.Flags().BoolVar(&f.exitWithParent, "with-parent", false, "end when the input ends")
-	cmd.Flags().MarkHidden("promote-after") // never fails: the flags are those above
+	cmd.Flags().MarkHidden("promote-after") // never fails: these flags are defined above
 	cmd.Flags().MarkHidden("with-parent")
 	cmd.Flags().MarkHidden("started")
 	cmd.Flags().MarkHidden("renew-look")
@@ -75,7 +75,7 @@ func (a *app) runCommand() *cobra.Command {
 	return cmd
 }
 
-// defaultHTTPAddr is port 80 for who may open it.
+// defaultHTTPAddr returns port 80 for root, who may bind it, and port 8080 for other users.
 func defaultHTTPAddr() string {
 	if os.Geteuid() == 0 {
 		return ":80"
@@ -83,10 +83,11 @@ func defaultHTTPAddr() string {
 	return ":8080"
 }
 
-// autoHTTPS has the box open port 443 by itself where it may.
+// autoHTTPS is the flag value that makes the box listen on port 443 if it can.
 const autoHTTPS = "auto"
 
-// publicHTTPSAddr is where visitors come in; optional: the box goes on without.
+// publicHTTPSAddr returns the address of the HTTPS listener for visitors from the internet. If
+// optional is true, the box runs even if it cannot listen there.
 func (f runFlags) publicHTTPSAddr() (addr string, optional bool) {
 	if f.httpsAddr != autoHTTPS {
 		return f.httpsAddr, false
@@ -133,7 +134,7 @@ func (a *app) runBox(ctx context.Context, f runFlags) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if f.exitWithParent {
-		go func() { // ends with the process
+		go func() { // exits with the process at the latest
 			io.Copy(io.Discard, a.stdin)
 			cancel()
 		}()
@@ -158,7 +159,8 @@ func (a *app) runBox(ctx context.Context, f runFlags) error {
 	return a.serve(ctx, cfg, f)
 }
 
-// serve runs the box in this process. It tells of the first start, and of those that differ in whether it is stuck.
+// serve runs the box in this process. It prints the start message for the first start, and again
+// for each restart that changes whether or why the box is degraded.
 func (a *app) serve(ctx context.Context, cfg appliance.Config, f runFlags) error {
 	var last *api.BoxInfo
 	err := appliance.Serve(ctx, cfg, func(info api.BoxInfo) error {
@@ -174,7 +176,7 @@ func (a *app) serve(ctx context.Context, cfg appliance.Config, f runFlags) error
 	return restartIfUpdated(err, cfg.Update)
 }
 
-// openPanel takes over the screen and the light of this machine; off gives them back.
+// openPanel takes over this machine's screen and activity LED. The returned function releases them.
 func openPanel(log *slog.Logger) (p appliance.Panel, release func()) {
 	led := panel.FindActivityLED(panel.WritableDir("/sys/class/leds"))
 	frame, err := panel.OpenFramebuffer()
@@ -192,7 +194,7 @@ func openPanel(log *slog.Logger) (p appliance.Panel, release func()) {
 			frame.Close()
 		}
 		if led != nil {
-			led.Show(panel.LEDDefault) // it was lit before, or is not ours to light
+			led.Show(panel.LEDDefault) // ignore the error: either the LED worked before, or the box cannot control it
 		}
 	}
 }
@@ -230,7 +232,7 @@ func (a *app) printStartMessage(w io.Writer, b api.BoxInfo) {
 	fmt.Fprintf(w, "Or here, with redhen create or redhen join, and --state %s\n", a.stateDir)
 }
 
-// localWebURL is a link to the pages that works on this machine.
+// localWebURL returns a URL for the web UI at addr that works on this machine.
 func localWebURL(addr string) string {
 	host, port, err := net.SplitHostPort(addr)
 	if ip, parseErr := netip.ParseAddr(host); err == nil && (host == "" || parseErr == nil && ip.IsUnspecified()) {
@@ -245,7 +247,7 @@ func localWebURL(addr string) string {
 	return "http://" + net.JoinHostPort(host, port) + "/"
 }
 
-// explainStartError says why a box does not start.
+// explainStartError converts the error that kept a box from starting into a message for the user.
 func explainStartError(err error, f runFlags) error {
 	newError := func(code, format string, args ...any) error {
 		return &api.Error{Code: code, Message: fmt.Sprintf(format, args...)}

@@ -11,6 +11,8 @@ import (
 	"redhen/appliance/health/status"
 )
 
+// unsentWritesCommand returns "redhen unsent", which shows corrupt records of writes that no other
+// house has yet, and can discard them.
 func (a *app) unsentWritesCommand() *cobra.Command {
 	var discard bool
 	cmd := &cobra.Command{

@@ -14,9 +14,10 @@ import (
 	"redhen/provision/seed"
 )
 
-// parsedSettings is what a box reads from a file on its card.
+// parsedSettings is the output of "redhen settings": what a box would read from a file on its SD
+// card.
 type parsedSettings struct {
-	Settings string   `json:"settings"` // as a redhen.toml
+	Settings string   `json:"settings"` // in the format of redhen.toml
 	Problems []string `json:"problems"`
 }
 

@@ -18,7 +18,7 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// siteRequest is what redhen site is asked to do.
+// siteRequest holds the arguments and flags of "redhen site" and carries the command out.
 type siteRequest struct {
 	*app
 	name, sourcePath, makerLogin, audience string
@@ -71,7 +71,8 @@ func (o *siteRequest) run(ctx context.Context) error {
 	})
 }
 
-// applyChanges changes pages and audience in the order in which nobody sees pages that were not meant for them.
+// applyChanges changes a site's content and audience. It orders the two steps so that nobody sees
+// pages that were not meant for them.
 func (o *siteRequest) applyChanges(ctx context.Context) (result api.PublishResult, err error) {
 	if o.audience != "" {
 		all, err := o.matchingSites(ctx)
@@ -109,7 +110,8 @@ func (o *siteRequest) publish(ctx context.Context) (api.PublishResult, error) {
 	return result, err
 }
 
-// matchingSites returns the sites that have the name or title; all when none was given.
+// matchingSites returns the sites whose name or title matches the name argument, or all sites if no
+// name was given.
 func (o *siteRequest) matchingSites(ctx context.Context) ([]api.Site, error) {
 	all, err := o.apiClient().Sites(ctx)
 	return slices.DeleteFunc(all, func(s api.Site) bool { return o.name != "" && s.Name != o.name && !strings.EqualFold(s.Title, o.name) }), err
@@ -167,7 +169,8 @@ func describeAudience(audience string) string {
 	return map[string]string{"makers": "its makers", "circle": "the circle", "link": "whoever has the link", "everybody": "everybody in the world"}[audience]
 }
 
-// webBaseURL returns the address of the box's pages from this machine, empty when it has none.
+// webBaseURL returns the URL of the box's web UI as seen from this machine, or "" if the box has no
+// web UI.
 func (o *siteRequest) webBaseURL(ctx context.Context) string {
 	box, err := o.apiClient().BoxInfo(ctx)
 	if err != nil || box.WebAddress == "" {

@@ -11,8 +11,9 @@ import (
 	"redhen/images/update/slot"
 )
 
-// slotUpdateConfig returns where this computer has its slots, nil when the box is not the one
-// that the card is for, or there is no card.
+// slotUpdateConfig returns the update configuration for the system slots on this machine's SD card.
+// It returns nil if there is no such card, or if this box is not the one that the card is meant to
+// run.
 func (a *app) slotUpdateConfig() *update.Config {
 	if dir, err := filepath.Abs(a.stateDir); err != nil || dir != layout.StateDir || os.Getuid() != 0 {
 		return nil
@@ -22,14 +23,15 @@ func (a *app) slotUpdateConfig() *update.Config {
 		return nil
 	}
 	if err != nil {
-		// The box runs all the same: better without updates than not at all.
+		// The box still starts: running without updates is better than not running at all.
 		fmt.Fprintln(a.stderr, "redhen: updates do not work:", err)
 		return nil
 	}
 	return &cfg
 }
 
-// restartIfUpdated has the next release start where the box ended for that, and everything is put down.
+// restartIfUpdated starts the next release if err says that the box stopped for an update. It must
+// be called after the box has shut down completely. Any other error is returned unchanged.
 func restartIfUpdated(err error, cfg *update.Config) error {
 	if !errors.Is(err, update.ErrRestartRequired) {
 		return err
@@ -37,5 +39,5 @@ func restartIfUpdated(err error, cfg *update.Config) error {
 	if card, ok := cfg.CardSystem(); ok {
 		return card.Restart()
 	}
-	return nil // the starter does
+	return nil // the starter process restarts the box
 }

@@ -11,6 +11,8 @@ import (
 	"redhen/appliance/frontend/api"
 )
 
+// splitCommand returns "redhen part", which splits the named boxes off from the circle by
+// agreement.
 func (a *app) splitCommand() *cobra.Command {
 	var p api.SplitRequest
 	var previewOnly, copyFirst, withdraw bool
@@ -76,6 +78,8 @@ func (a *app) splitCircle(ctx context.Context, p api.SplitRequest, previewOnly b
 	return a.printDone("The circle and %s go separate ways. At a box that went, redhen refound begins a circle of its own.", preview.LeavingMessage)
 }
 
+// refoundCommand returns "redhen refound", which starts a new circle with the data of a box that
+// has left its old one.
 func (a *app) refoundCommand() *cobra.Command {
 	var request api.RecreateCircleRequest
 	cmd := &cobra.Command{

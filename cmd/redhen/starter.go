@@ -16,8 +16,9 @@ import (
 	"redhen/images/update/selfupdate"
 )
 
-// selfUpdateConfig returns where a box on an ordinary Linux has its releases; nil when this program
-// trusts nobody's. The box runs all the same: better without updates than not at all.
+// selfUpdateConfig returns the update configuration of a box on an ordinary Linux system. It
+// returns nil if this program trusts no signing key. The box still starts in that case: running
+// without updates is better than not running at all.
 func (a *app) selfUpdateConfig(log *slog.Logger) *update.Config {
 	s, err := selfupdate.ReadStamp(selfupdate.SelfExePath)
 	if err == nil && len(s.TrustedKeys) == 0 {
@@ -30,7 +31,8 @@ func (a *app) selfUpdateConfig(log *slog.Logger) *update.Config {
 	return &update.Config{System: selfupdate.NewReleaseDir(a.stateDir, s.Number), Running: s.ReleaseInfo, TrustedKeys: s.TrustedKeys}
 }
 
-// runStarter runs the box in a child process: this program, whose release has a number, or a later one.
+// runStarter runs the box in a child process. The child is either this program, which has the given
+// release number, or a later release.
 func (a *app) runStarter(ctx context.Context, releaseNumber uint64, log *slog.Logger) error {
 	if err := selfupdate.CheckOwner(a.stateDir); err != nil {
 		return &api.Error{Code: "not-allowed", Message: fmt.Sprintf("No program is run from %s: %v. Nothing was changed. Run the box as the user whose directory that is.", a.stateDir, err)}
@@ -44,12 +46,15 @@ func (a *app) runStarter(ctx context.Context, releaseNumber uint64, log *slog.Lo
 	}.Run(ctx)
 }
 
-// childStopTimeout is how long a box may take to end before it is killed: less than systemd gives both.
+// childStopTimeout is how long a box may take to stop before it is killed. It is shorter than the
+// time that systemd allows for the starter and the box together.
 const childStopTimeout = 50 * time.Second
 
-// runChild runs a program with the command line of this one. It is asked to end by the end of its
-// input, which also comes when the starter is killed. A signal would be its second, after that of
-// systemd or of the keyboard, and end it before anything is put down.
+// runChild runs a program with this process's command line. It asks the child to stop by closing
+// the child's standard input, which also happens when the starter is killed.
+//
+// It sends no signal, because the child already gets one from systemd or the terminal. A second
+// signal would end the child before it has shut down cleanly.
 func (a *app) runChild(ctx context.Context, path string) error {
 	cmd := exec.CommandContext(ctx, path, slices.Concat(a.args, []string{"--started", "--with-parent"})...)
 	input, err := cmd.StdinPipe()

@@ -38,7 +38,9 @@ func (a *app) statusCommand() *cobra.Command {
 	return cmd
 }
 
-// explainMissingReport says of a box that is in no circle yet what its card has it do; --json shows one that is stuck, too.
+// explainMissingReport explains why a box has no status report. For a box that is in no circle yet,
+// it describes the progress of the setup that the SD card asks for. With --json it also prints the
+// box's description, including that of a degraded box.
 func (a *app) explainMissingReport(ctx context.Context, statusErr error) error {
 	box, err := a.apiClient().BoxInfo(ctx)
 	if err != nil || box.FirstBoot.IsZero() && box.DegradedReason.IsZero() {
@@ -62,8 +64,11 @@ func (a *app) explainMissingReport(ctx context.Context, statusErr error) error {
 	return &apiErr
 }
 
-// printStatusReport answers a keeper's questions. The first line is for programs; it has the old
-// words for the egg of the calm line: "yes" a whole one, "not yet" a dashed one, "no" a red one.
+// printStatusReport prints the status report as answers to a keeper's questions.
+//
+// If the output is not a terminal, the first line is for scripts. It gives the safety level of the
+// status summary in the values that scripts rely on: "yes" for [status.LevelSafe], "not yet" for
+// [status.LevelUncertain] and "no" for [status.LevelCritical].
 func printStatusReport(w io.Writer, r status.Report) {
 	if !isTerminal(w) {
 		fmt.Fprintf(w, "safe: %s\n", r.Safe)
@@ -93,6 +98,7 @@ func printStatusReport(w io.Writer, r status.Report) {
 	printAnswer(w, "What is there to do?", todo...)
 }
 
+// printAnswer prints a question and the indented lines of its answer.
 func printAnswer(w io.Writer, question string, lines ...string) {
 	fmt.Fprintln(w, question)
 	for _, line := range lines {
@@ -100,9 +106,10 @@ func printAnswer(w io.Writer, question string, lines ...string) {
 	}
 }
 
-// describeFileLocations tells in which houses people's files are, those together that are kept alike.
+// describeFileLocations describes which houses store each user's files. Users whose files are
+// stored in the same way share a line.
 func describeFileLocations(r status.Report) (lines []string) {
-	var locations []string // after the names
+	var locations []string // the text after the names, in order of appearance
 	ownersByLocation := map[string][]string{}
 	for _, s := range r.Spaces {
 		if title, location, ok := strings.Cut(s.Description, ": "); ok && s.Name != "" && !slices.Contains(ownersByLocation[location], title) {
@@ -122,7 +129,7 @@ func describeFileLocations(r status.Report) (lines []string) {
 	return lines
 }
 
-// isTerminal reports whether a person reads along.
+// isTerminal reports whether w is a terminal.
 func isTerminal(w io.Writer) bool {
 	if p, ok := w.(sanitizingWriter); ok {
 		w = p.Writer
@@ -137,7 +144,8 @@ func printFaults(w io.Writer, faults []status.Fault) {
 	}
 }
 
-// formatFaultLines says what happened, and below it each answer behind its question.
+// formatFaultLines returns the description of a fault, followed by one labelled line for each part
+// of the advice.
 func formatFaultLines(f status.Fault) []string {
 	lines := []string{f.Description}
 	for _, part := range [][2]string{{"Is anything lost?", f.DataLoss}, {"What heals by itself:", f.SelfHealing}, {"The one thing to do:", f.Action}, {"Who can help:", f.Help}} {

@@ -56,9 +56,10 @@ func (a *app) takeoverCommand() *cobra.Command {
 	return cmd
 }
 
-// printTakeoverPreview shows what is known of houses, and what may be lost with them. Their names are typed in full already.
+// printTakeoverPreview prints what is known about the lost houses and what may be lost with them.
+// It asks for no confirmation, because the user has already typed their full names.
 func (a *app) printTakeoverPreview(ctx context.Context, houses []string) error {
-	if len(houses) == 0 { // a side is picked: nothing is lost
+	if len(houses) == 0 { // --keep only picks a side, so nothing is lost
 		return nil
 	}
 	previews, err := a.apiClient().PreviewTakeover(ctx, houses...)

@@ -1,3 +1,3 @@
 package main
 
-import _ "time/tzdata" // a card, like a lean server, has no list of time zones of its own
+import _ "time/tzdata" // SD card images and minimal servers have no time zone database

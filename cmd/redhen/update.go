@@ -52,6 +52,8 @@ func isHTTPURL(s string) bool {
 	return strings.HasPrefix(s, "https://") || strings.HasPrefix(s, "http://")
 }
 
+// requestUpdate sends the update request to the box. If the request is empty, it only fetches the
+// update status.
 func (a *app) requestUpdate(ctx context.Context, o api.UpdateRequest) (api.UpdateStatus, error) {
 	if o == (api.UpdateRequest{}) {
 		return a.apiClient().UpdateStatus(ctx)

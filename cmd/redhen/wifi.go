@@ -11,7 +11,8 @@ import (
 	"redhen/board/wifi/hotspot"
 )
 
-// Where an image has what joins networks and opens one. What is not there is done without.
+// Paths of the programs in a system image that join Wi-Fi networks and open the hotspot, and of
+// their runtime directory. The box works without any program that is missing.
 const (
 	supplicantPath = "/usr/sbin/wpa_supplicant"
 	hostapdPath    = "/usr/sbin/hostapd"
@@ -19,7 +20,7 @@ const (
 	wifiRuntimeDir = "/run/redhen/wifi"
 )
 
-// newWifiConfig is what this machine has for Wi-Fi.
+// newWifiConfig returns the Wi-Fi support that is available on this machine.
 func newWifiConfig(log *slog.Logger) *appliance.WifiConfig {
 	w := &appliance.WifiConfig{OpenRadio: func() (wifi.Radio, string, error) {
 		return wifi.OpenRadio(wifi.SupplicantConfig{Program: supplicantPath, Dir: wifiRuntimeDir}, log)

@@ -1,5 +1,6 @@
-// Package build makes images and update files: gokrazy builds the root of an instance,
-// and the rest is put around it here, the same bytes each time.
+// Package build creates redhen's disk images and update files. gokrazy builds the root file system
+// of an instance, and this package adds everything around it. The output is reproducible byte for
+// byte.
 package build
 
 import (
@@ -25,38 +26,42 @@ import (
 	"redhen/images/update/selfupdate"
 )
 
-// Config says what to bake. Board, Module and Out are needed.
+// Config describes what to build. Board, ModuleDir and OutputDir are required.
 type Config struct {
 	Board       layout.Board
-	ModuleDir   string // folder of redhen's go.mod
-	OutputDir   string // folder for what is made; made if it is missing
-	ReleaseName string // for people; empty: from the last commit
-	// ReleaseNumber is the time of the release in Unix seconds: a later one has a larger one, files
-	// bear it, and a clock that shows less is wrong. 0: the last commit's time.
+	ModuleDir   string // directory that contains redhen's go.mod
+	OutputDir   string // created if it is missing
+	ReleaseName string // human-readable name; if empty, the hash of the last commit
+	// ReleaseNumber is the time of the release in Unix seconds, so a later release has a larger
+	// number. It is the timestamp of all files, and a box treats a clock that shows an earlier time
+	// as wrong. Zero means the time of the last commit.
 	ReleaseNumber uint64
-	// SigningKey signs the update file, and boxes with this image trust it. Nil: it is unsigned.
+	// SigningKey signs the update file, and boxes with this image trust it. If it is nil, the
+	// update file is unsigned.
 	SigningKey ed25519.PrivateKey
-	// ExtraTrustedKeys are further keys whose updates boxes with this image install. With neither they
-	// install none.
+	// ExtraTrustedKeys lists further keys whose updates boxes with this image install. With neither
+	// SigningKey nor ExtraTrustedKeys, the boxes install no updates.
 	ExtraTrustedKeys []ed25519.PublicKey
-	// DownloadURL is where people will get what is made, a folder; empty: the manifest for
-	// Raspberry Pi Imager is of use on this computer alone.
+	// DownloadURL is the URL of the directory from which users will download the output. If it is
+	// empty, the manifest for Raspberry Pi Imager works only on this computer.
 	DownloadURL string
-	// BinaryOverride stands in for redhen, in tests.
+	// BinaryOverride is the path of a binary that replaces redhen, for tests.
 	BinaryOverride string
-	// DebianPackages has what is taken from there; nil: a Store that follows Debian's updates.
+	// DebianPackages provides the Debian packages. If it is nil, a store is used that falls back to
+	// Debian's current version when a pinned one is gone.
 	DebianPackages *debian.PackageStore
-	// Minimal leaves out what comes from Debian, for radios, and packs the root without
-	// compressing it: a virtual machine that only starts wants no more.
+	// Minimal omits the Debian packages for Wi-Fi and leaves the root file system uncompressed.
+	// That is enough for a virtual machine that only has to boot.
 	Minimal bool
-	// ExtraKernelArgs is added to the kernel's command lines.
+	// ExtraKernelArgs is appended to the kernel command lines.
 	ExtraKernelArgs string
-	Log             io.Writer // nil = none
+	Log             io.Writer // nil discards the log
 }
 
-// releaseTime is the time that every file bears.
+// releaseTime returns the timestamp that every file gets.
 func (c *Config) releaseTime() time.Time { return time.Unix(int64(c.ReleaseNumber), 0).UTC() }
 
+// validate checks the configuration and fills in its defaults.
 func (c *Config) validate(ctx context.Context) error {
 	if err := c.Board.Validate(); err != nil {
 		return err
@@ -80,14 +85,14 @@ func (c *Config) validate(ctx context.Context) error {
 		}
 		c.ReleaseNumber, c.ReleaseName = cmp.Or(c.ReleaseNumber, at), cmp.Or(c.ReleaseName, hash)
 	}
-	if y := c.releaseTime().Year(); y < 1980 || y > 2107 { // a FAT knows no other dates
+	if y := c.releaseTime().Year(); y < 1980 || y > 2107 { // FAT cannot represent other dates
 		return fmt.Errorf("bake: the number %d is no time of a release", c.ReleaseNumber)
 	}
 	return nil
 }
 
-// LastCommit returns when the last commit of a module was made, in Unix seconds, and its
-// short hash.
+// LastCommit returns the time of a module's last commit in Unix seconds, and the commit's short
+// hash.
 func LastCommit(ctx context.Context, module string) (at uint64, hash string, err error) {
 	out, err := exec.CommandContext(ctx, "git", "-C", module, "log", "-1", "--format=%ct %h").Output()
 	if err == nil {
@@ -99,7 +104,7 @@ func LastCommit(ctx context.Context, module string) (at uint64, hash string, err
 	return at, hash, nil
 }
 
-// trustedKeys are the keys whose updates boxes with the image install, each once.
+// trustedKeys returns the keys whose updates boxes with this image install, without duplicates.
 func (c *Config) trustedKeys() (keys []ed25519.PublicKey) {
 	all := c.ExtraTrustedKeys
 	if c.SigningKey != nil {
@@ -113,13 +118,13 @@ func (c *Config) trustedKeys() (keys []ed25519.PublicKey) {
 	return keys
 }
 
-// imageMetadata is what the image says of itself.
+// imageMetadata returns the metadata that is stored in the image.
 func (c *Config) imageMetadata() layout.ReleaseInfo {
 	return layout.ReleaseInfo{Board: c.Board, Release: c.ReleaseName, Number: c.ReleaseNumber, Level: layout.FormatLevel}
 }
 
-// CreateRootTree has gokrazy build the root of a board's instance, unpacks it at dir, which is not
-// there yet, and adds what comes from Debian.
+// CreateRootTree has gokrazy build the root file system of a board's instance and unpacks it at
+// dir, which must not exist yet. It then adds the files from Debian's packages.
 func CreateRootTree(ctx context.Context, c Config, dir string) error {
 	if err := c.validate(ctx); err != nil {
 		return err
@@ -145,7 +150,8 @@ func CreateRootTree(ctx context.Context, c Config, dir string) error {
 	return c.DebianPackages.AddWifi(ctx, c.Board.Arch(), dir)
 }
 
-// makeDirsWritable lets the folders of a tree be changed, and removed later.
+// makeDirsWritable makes all directories of a tree writable, so that they can be modified and later
+// removed.
 func makeDirsWritable(tree string) error {
 	return filepath.WalkDir(tree, func(path string, d fs.DirEntry, err error) error {
 		if d != nil && d.IsDir() {
@@ -155,7 +161,7 @@ func makeDirsWritable(tree string) error {
 	})
 }
 
-// runCommand runs a program; what it says stands in the error.
+// runCommand runs a command. If the command fails, the error includes the end of its output.
 func runCommand(cmd *exec.Cmd, log io.Writer) error {
 	output := &strings.Builder{}
 	cmd.Stdout, cmd.Stderr = io.MultiWriter(log, output), io.MultiWriter(log, output)
@@ -170,8 +176,8 @@ func lastLines(s string) string {
 	return strings.Join(lines[max(0, len(lines)-5):], " / ")
 }
 
-// PackRootFS packs a tree as the root of an image, with what the image says of itself. The
-// tree is changed.
+// PackRootFS adds the image metadata to tree and packs it into the squashfs file at the path
+// packed. It modifies tree.
 func PackRootFS(ctx context.Context, c Config, tree, packed string) error {
 	if err := c.validate(ctx); err != nil {
 		return err
@@ -179,14 +185,14 @@ func PackRootFS(ctx context.Context, c Config, tree, packed string) error {
 	if err := finalizeRootTree(&c, tree); err != nil {
 		return fmt.Errorf("finish root: %w", err)
 	}
-	os.Remove(packed) // mksquashfs would add to it
+	os.Remove(packed) // mksquashfs would append to an existing file
 	at := fmt.Sprint(c.ReleaseNumber)
 	cmd := exec.CommandContext(ctx, "mksquashfs", tree, packed, "-quiet", "-no-progress", "-noappend", "-all-root", "-no-xattrs",
 		"-comp", "gzip", "-b", "256K", "-reproducible", "-mkfs-time", at, "-all-time", at)
 	if c.Minimal {
 		cmd.Args = append(cmd.Args, "-noI", "-noD", "-noF")
 	}
-	cmd.Env = withoutEnvVar(os.Environ(), "SOURCE_DATE_EPOCH") // it does not go with the times above
+	cmd.Env = withoutEnvVar(os.Environ(), "SOURCE_DATE_EPOCH") // it conflicts with the time flags above
 	return runCommand(cmd, c.Log)
 }
 
@@ -199,8 +205,8 @@ func withoutEnvVar(env []string, name string) (rest []string) {
 	return rest
 }
 
-// finalizeRootTree adds to a tree what gok does not know of, and takes out what it took from the
-// computer that bakes.
+// finalizeRootTree adds the files to a tree that gok does not know about, and removes what gok
+// copied from the build machine.
 func finalizeRootTree(c *Config, tree string) error {
 	if err := os.RemoveAll(filepath.Join(tree, "etc/localtime")); err != nil {
 		return err
@@ -228,7 +234,8 @@ func finalizeRootTree(c *Config, tree string) error {
 	return stampBinary(c, filepath.Join(tree, selfupdate.ExePathInImage))
 }
 
-// stampBinary has the program of a tree say the same of itself, for when it runs outside of the image.
+// stampBinary embeds the image's metadata and trusted keys in the redhen binary at path, so that
+// the binary has them when it runs outside the image.
 func stampBinary(c *Config, path string) error {
 	b, err := os.ReadFile(cmp.Or(c.BinaryOverride, path))
 	if err != nil {
@@ -240,10 +247,10 @@ func stampBinary(c *Config, path string) error {
 	if err := os.WriteFile(path+".new", b, 0o755); err != nil {
 		return err
 	}
-	return os.Rename(path+".new", path) // one that runs cannot be written to
+	return os.Rename(path+".new", path) // a running binary cannot be overwritten in place
 }
 
-// hashFile returns the SHA-256 and the size of a file.
+// hashFile returns the SHA-256 hash and the size of a file.
 func hashFile(path string) (s [32]byte, size int64, err error) {
 	f, err := os.Open(path)
 	if err != nil {

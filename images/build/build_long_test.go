@@ -26,7 +26,8 @@ func testSigningKey() ed25519.PrivateKey {
 	return ed25519.NewKeyFromSeed(sum[:])
 }
 
-// newTestConfig is a Config with a small tree in place of gokrazy's.
+// newTestConfig returns a Config and a small root tree that stands in for the one that gokrazy
+// builds.
 func newTestConfig(t *testing.T, b layout.Board) (Config, string) {
 	t.Helper()
 	testtier.RequireTool(t, "mksquashfs")
@@ -83,8 +84,8 @@ func TestPackRootFS_EmbedsMetadata(t *testing.T) {
 	}
 }
 
-// Boxes trust the key that signs, and those that may sign later, each once; with no key they
-// trust nobody.
+// Boxes trust the signing key and the keys that may sign later, without duplicates. An image
+// without any key trusts nobody.
 func TestFinalizeRootTree_WritesTrustedKeys(t *testing.T) {
 	c, tree := newTestConfig(t, layout.AMD64)
 	sum := sha256.Sum256([]byte("the next"))

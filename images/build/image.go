@@ -23,35 +23,36 @@ import (
 	"redhen/provision/seed"
 )
 
-// Names of what Bake makes, in the folder of results.
+// outputPath returns the path of the board's output file with the given extension.
 func (c *Config) outputPath(ext string) string {
 	return filepath.Join(c.OutputDir, c.Board.ReleaseFileName(ext))
 }
 
-// ImagePath is the path of a board's image in a folder of results.
+// ImagePath returns the path of a board's disk image in the output directory out.
 func ImagePath(out string, b layout.Board) string {
 	return (&Config{OutputDir: out, Board: b}).outputPath(".img")
 }
 
-// UpdatePath is the path of its update file.
+// UpdatePath returns the path of a board's update file in the output directory out.
 func UpdatePath(out string, b layout.Board) string {
 	return (&Config{OutputDir: out, Board: b}).outputPath(".update")
 }
 
-// BinaryPath is the path of its redhen, for any Linux with that processor.
+// BinaryPath returns the path of a board's standalone redhen binary in the output directory out.
+// The binary runs on any Linux system with the board's architecture.
 func BinaryPath(out string, b layout.Board) string {
 	return filepath.Join(out, "redhen-linux-"+b.Arch())
 }
 
-// Result is what Bake made.
+// Result describes the output of [BuildArtifacts].
 type Result struct {
 	layout.ReleaseInfo
-	RootTreeDir string     // the root as a folder
-	RootFSPath  string     // its squashfs
-	Artifacts   []Artifact // for people: what, how large, how long it took, its hash
+	RootTreeDir string     // the unpacked root file system
+	RootFSPath  string     // the root file system as a squashfs file
+	Artifacts   []Artifact // name, size, build time and hash of each output, for display
 }
 
-// Artifact is one thing that was made.
+// Artifact describes one output of a build.
 type Artifact struct {
 	Name          string
 	Size          int64
@@ -59,13 +60,14 @@ type Artifact struct {
 	BuildDuration time.Duration
 }
 
-// String is one line of the table that make image prints.
+// String formats the artifact as a row of the table that make image prints.
 func (l Artifact) String() string {
 	return fmt.Sprintf("%-34s %6.1f MiB %7.1f s  %s", l.Name, float64(l.Size)/(1<<20), l.BuildDuration.Seconds(), hex.EncodeToString(l.SHA256[:]))
 }
 
-// BuildArtifacts makes everything of one board: image, update file, compressed image, program,
-// checksums and, for Raspberry Pis, the manifest for their Imager.
+// BuildArtifacts builds everything for one board: the disk image, the update file, the compressed
+// image, the standalone binary, the checksums and, for the Raspberry Pi, the manifest for Raspberry
+// Pi Imager.
 func BuildArtifacts(ctx context.Context, c Config) (Result, error) {
 	if err := c.validate(ctx); err != nil {
 		return Result{}, err
@@ -94,7 +96,8 @@ func BuildArtifacts(ctx context.Context, c Config) (Result, error) {
 		{c.outputPath(".img"), func(ctx context.Context, c *Config, to string) error { return WriteImage(ctx, *c, r.RootFSPath, to) }},
 		{c.outputPath(".update"), func(ctx context.Context, c *Config, to string) error { return WriteUpdate(ctx, *c, r.RootFSPath, to) }},
 		{c.outputPath(".img.xz"), compressImage},
-		// Taken out of the root as installed boxes do it: what they could not unpack is not released.
+		// The binary is extracted from the root file system in the same way as on installed boxes,
+		// so that nothing is released that they could not unpack.
 		{BinaryPath(c.OutputDir, c.Board), func(_ context.Context, _ *Config, to string) error {
 			_, err := selfupdate.ExtractExecutable(r.RootFSPath, to)
 			return err
@@ -115,7 +118,8 @@ func BuildArtifacts(ctx context.Context, c Config) (Result, error) {
 	return r, errors.Join(c.writeChecksums(r.Artifacts), c.writeImagerManifest(r.Artifacts))
 }
 
-// addArtifact notes one file, and how long it took since the last.
+// addArtifact records a file as an artifact, with the time elapsed since *begin, and then resets
+// *begin.
 func (r *Result) addArtifact(begin *time.Time, path string) error {
 	s, size, err := hashFile(path)
 	if err != nil {
@@ -126,7 +130,7 @@ func (r *Result) addArtifact(begin *time.Time, path string) error {
 	return nil
 }
 
-// addBootPartitionArtifact notes the hash of the FAT in an image.
+// addBootPartitionArtifact records the hash of an image's boot partition as an artifact.
 func (r *Result) addBootPartitionArtifact(image string) error {
 	f, err := os.Open(image)
 	if err != nil {
@@ -141,7 +145,8 @@ func (r *Result) addBootPartitionArtifact(image string) error {
 	return nil
 }
 
-// WriteImage writes an image: partition table, FAT, the root in slot a and, with a key, a signature.
+// WriteImage writes a disk image to the path to. The image has a partition table, the FAT boot
+// partition, the root file system in slot a and, if c has a signing key, a signature.
 func WriteImage(ctx context.Context, c Config, root, to string) error {
 	if err := c.validate(ctx); err != nil {
 		return err
@@ -180,7 +185,7 @@ func WriteImage(ctx context.Context, c Config, root, to string) error {
 	return nil
 }
 
-// WriteUpdate writes an update file.
+// WriteUpdate writes an update file to the path to.
 func WriteUpdate(ctx context.Context, c Config, root, to string) error {
 	if err := c.validate(ctx); err != nil {
 		return err
@@ -213,14 +218,14 @@ func WriteUpdate(ctx context.Context, c Config, root, to string) error {
 	return errors.Join(err, f.Close())
 }
 
-// compressImage makes what people download. Blocks of one size make the same file on
-// computers with any number of processors.
+// compressImage writes the xz-compressed image that users download. The fixed block size makes the
+// output independent of the number of CPUs.
 func compressImage(ctx context.Context, c *Config, to string) error {
 	os.Remove(to)
 	return runCommand(exec.CommandContext(ctx, "xz", "--keep", "--threads=2", "--block-size=64MiB", "-1", c.outputPath(".img")), c.Log)
 }
 
-// writeChecksums writes a file that sha256sum -c reads.
+// writeChecksums writes a checksum file in the format that sha256sum -c reads.
 func (c *Config) writeChecksums(artifacts []Artifact) error {
 	var b strings.Builder
 	for _, l := range artifacts {
@@ -231,8 +236,8 @@ func (c *Config) writeChecksums(artifacts []Artifact) error {
 	return os.WriteFile(c.outputPath(".sha256"), []byte(b.String()), 0o644)
 }
 
-// writeImagerManifest writes the file that opens Raspberry Pi Imager, for the image at the address
-// or, without one, beside it.
+// writeImagerManifest writes the manifest file that opens Raspberry Pi Imager. The manifest points
+// to the image at DownloadURL or, if that is empty, to the image in the output directory.
 func (c *Config) writeImagerManifest(artifacts []Artifact) error {
 	if c.Board != layout.ARM64 {
 		return nil
@@ -257,7 +262,7 @@ func (c *Config) writeImagerManifest(artifacts []Artifact) error {
 	return os.WriteFile(c.outputPath(seed.ManifestExt), b, 0o644)
 }
 
-// artifactURL is where people get a file that was made.
+// artifactURL returns the URL at which users get an output file.
 func (c *Config) artifactURL(path string) (string, error) {
 	if c.DownloadURL != "" {
 		return url.JoinPath(c.DownloadURL, filepath.Base(path))

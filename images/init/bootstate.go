@@ -10,29 +10,30 @@ import (
 	"redhen/images/layout"
 )
 
-// bootState is the box while it starts.
+// bootState holds what init has found out about the box during boot.
 type bootState struct {
-	root            fs.FS          // rooted at /
-	faults          []layout.Fault // for redhen to tell
-	fatalMessages   []string       // why redhen cannot run, for people
-	missingDiskGUID string         // GUID of the data disk that is not there
-	migration       *diskMigration // redhen does not run while its data moves
+	root            fs.FS          // the file system, rooted at /
+	faults          []layout.Fault // non-fatal faults, for redhen to report
+	fatalMessages   []string       // messages that tell the user why redhen cannot run
+	missingDiskGUID string         // GUID of the missing data disk, if any
+	migration       *diskMigration // if not nil, data is being migrated and redhen does not run
 }
 
-// recordFault notes what was found wrong, for redhen to tell: it runs all the same.
+// recordFault records a non-fatal fault. Redhen runs in spite of it and reports it to the user.
 func (s *bootState) recordFault(f layout.Fault) {
 	s.faults = append(s.faults, f)
 	log.Printf("fault: %+v", f)
 }
 
-// recordFatal notes, for people, why redhen cannot run. There is nobody else to tell them.
+// recordFatal records a message that tells the user why redhen cannot run. Init displays the
+// message itself, because no other program is there to do so.
 func (s *bootState) recordFatal(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	s.fatalMessages = append(s.fatalMessages, text)
 	log.Print(text)
 }
 
-// writeFaultsFile leaves what was found for redhen to show.
+// writeFaultsFile writes the recorded faults to [layout.BootFaultsPath], for redhen to display.
 func (s *bootState) writeFaultsFile() {
 	if len(s.faults) == 0 {
 		return
@@ -42,7 +43,7 @@ func (s *bootState) writeFaultsFile() {
 	}
 }
 
-// releaseDescription names the system that runs, for gokrazy's log.
+// releaseDescription returns a description of the running release, for gokrazy's log.
 func (s *bootState) releaseDescription() string {
 	b, err := layout.ReadSmallFile(s.root, strings.TrimPrefix(layout.ReleaseInfoDir, "/")+"/"+layout.ReleaseInfoFile)
 	if err != nil {
@@ -51,7 +52,7 @@ func (s *bootState) releaseDescription() string {
 	return strings.TrimSpace(string(b))
 }
 
-// cmdline is the kernel's command line.
+// cmdline returns the kernel command line.
 func (s *bootState) cmdline() string {
 	b, err := fs.ReadFile(s.root, "proc/cmdline")
 	if err != nil {
@@ -65,7 +66,8 @@ func (s *bootState) runningSlot() layout.Slot {
 	return slot
 }
 
-// mountKernelFilesystems mounts what is needed before gokrazy mounts the rest.
+// mountKernelFilesystems mounts /dev, /proc and /sys, which init needs before gokrazy mounts the
+// other file systems.
 func mountKernelFilesystems() {
 	for _, m := range []string{"devtmpfs /dev", "proc /proc", "sysfs /sys"} {
 		fsType, mountPoint, _ := strings.Cut(m, " ")
@@ -75,15 +77,15 @@ func mountKernelFilesystems() {
 	}
 }
 
-// mountBootPartition mounts the FAT where settings come from and updates go to. A box runs
-// without it.
+// mountBootPartition mounts the FAT boot partition, from which settings are read and to which
+// updates are written. A box can run without it.
 func (s *bootState) mountBootPartition() {
 	names, err := layout.FindBootDisk(s.root)
 	if err != nil {
-		return // told already
+		return // already reported
 	}
-	// Changes of names are on the card one after the other: of a file that gets another
-	// name, the new one leads to it before the old one is gone.
+	// MS_DIRSYNC writes directory changes to the card in order. When a file is renamed, the new
+	// name then points to the file before the old name is removed.
 	const flags = syscall.MS_NOSUID | syscall.MS_NODEV | syscall.MS_NOEXEC | syscall.MS_DIRSYNC
 	err = syscall.Mount(names.Partition(layout.BootPartition), layout.BootDir, "vfat", flags, "umask=0077,flush")
 	if err != nil {

@@ -11,19 +11,21 @@ import (
 	"redhen/images/layout"
 )
 
-// clockSaveInterval is how often the time is noted: so far behind is a box without a clock chip
-// after a power cut, until it has asked the internet.
+// clockSaveInterval is how often the current time is saved. After a power cut, a box without a
+// real-time clock is this far behind until it gets the time from the internet.
 const clockSaveInterval = 10 * time.Minute
 
-// lastKnownTimeFile bears the last known time as its own.
+// lastKnownTimeFile stores the last known time as its modification time.
 const lastKnownTimeFile = layout.DataDir + "/clock"
 
-// ntpShutdownTimeFile is where gokrazy's ntp writes the time when it is ended. At each start it sets
-// the clock to that, also back: behind a clock chip, or by months after a power cut.
+// ntpShutdownTimeFile is where gokrazy's ntp program saves the time when it is terminated. At each
+// start ntp sets the clock to that time, even backwards: to before the real-time clock's time, or
+// by months after a power cut.
 const ntpShutdownTimeFile = layout.DataDir + "/home/ntp/ntp-time-at-last-shutdown"
 
-// restoreClock sets a clock that shows an earlier time than is known to have been: that of
-// the last note or shutdown, or of the release that runs.
+// restoreClock advances the system clock if it shows a time before the last known time. The last
+// known time is the latest of the saved time, the last shutdown, and the build time of the running
+// release.
 func (s *bootState) restoreClock() {
 	if err := consumeShutdownTime(ntpShutdownTimeFile, lastKnownTimeFile); err != nil {
 		log.Printf("take the time of the last shutdown: %v", err)
@@ -43,21 +45,23 @@ func (s *bootState) restoreClock() {
 	log.Printf("the clock was behind; it shows the last known time, %s", then.UTC().Format(time.DateTime))
 }
 
-// consumeShutdownTime takes the time of the last shutdown away from ntp, and notes it unless a later one is.
+// consumeShutdownTime reads and removes ntp's shutdown time file at from, so that ntp cannot set
+// the clock back. It saves that time in file, unless file already holds a later one.
 func consumeShutdownTime(from, file string) error {
 	b, err := os.ReadFile(from)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	var then time.Time
-	if then.UnmarshalText(b) == nil { // after a power cut it is empty
+	if then.UnmarshalText(b) == nil { // a power cut leaves the file empty
 		latest, _ := lastKnownTime(then, then, file)
 		err = saveTime(latest, file)
 	}
 	return errors.Join(err, os.Remove(from))
 }
 
-// lastKnownTime is the latest time that is known to have been, and whether now is before it.
+// lastKnownTime returns the later of releaseTime and the time saved in file, and reports whether
+// now is before that time.
 func lastKnownTime(now, releaseTime time.Time, file string) (then time.Time, isBehind bool) {
 	then = releaseTime
 	if st, err := os.Stat(file); err == nil && st.ModTime().After(then) {
@@ -66,7 +70,8 @@ func lastKnownTime(now, releaseTime time.Time, file string) (then time.Time, isB
 	return then, now.Before(then)
 }
 
-// saveTimePeriodically notes the time again and again; it ends with the box.
+// saveTimePeriodically saves the current time every clockSaveInterval. It runs until the box shuts
+// down.
 func saveTimePeriodically() {
 	for {
 		time.Sleep(clockSaveInterval)
@@ -76,8 +81,9 @@ func saveTimePeriodically() {
 	}
 }
 
-// saveTime has a file bear a time. It may be earlier than the one before: the clock began
-// with that, so the internet has set it right since.
+// saveTime stores now as the modification time of file. The new time may be earlier than the
+// previously saved one. The clock started from that saved time, so an earlier time means that NTP
+// has corrected the clock since.
 func saveTime(now time.Time, file string) error {
 	f, err := os.OpenFile(file, os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {

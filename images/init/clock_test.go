@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Rule: after a power cut the clock goes on from the last time that was noted, and never
-// from before the release was made; a clock that is right is left alone.
+// After a power cut the clock resumes from the last saved time, and never from before the release
+// was built. A correct clock is left alone.
 func TestClock_ResumesFromLastKnownTime(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "clock")
 	releaseTime := time.Unix(1_800_000_000, 0)
@@ -29,7 +29,7 @@ func TestClock_ResumesFromLastKnownTime(t *testing.T) {
 		}
 	}
 	back := saved.Add(-time.Hour)
-	if err := saveTime(back, file); err != nil { // the internet has set the clock right
+	if err := saveTime(back, file); err != nil { // NTP has corrected the clock
 		t.Fatal(err)
 	}
 	if then, _ := lastKnownTime(saved, releaseTime, file); !then.Equal(back) {
@@ -37,7 +37,8 @@ func TestClock_ResumesFromLastKnownTime(t *testing.T) {
 	}
 }
 
-// Rule: the time of the last shutdown sets a clock ahead, never back, and ntp does not get it.
+// The time of the last shutdown can advance the clock but never sets it back, and the file is
+// removed before ntp can read it.
 func TestClock_ShutdownTimeNeverSetsClockBack(t *testing.T) {
 	saved := time.Date(2027, 6, 1, 12, 0, 0, 0, time.UTC)
 	for text, want := range map[string]time.Time{

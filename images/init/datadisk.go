@@ -15,12 +15,13 @@ import (
 	"redhen/images/layout"
 )
 
-// dataDiskTimeout is how long a start waits for the data disk: one on USB takes a few
-// seconds until the kernel knows it, one with platters until they turn.
+// dataDiskTimeout is how long the boot waits for the data disk. The kernel needs a few seconds to
+// detect a USB disk, and a hard disk has to spin up.
 const dataDiskTimeout = 40 * time.Second
 
-// setUpDataDisk has the state directory be where the box keeps it: on the card, where nothing
-// says otherwise, or on a data disk; or has it move there.
+// setUpDataDisk makes the state directory available from the place where the box stores it. That is
+// the card by default, or a data disk if the card has a [datadisk.Assignment] for one. If the data
+// has not moved to that disk yet, setUpDataDisk schedules the migration.
 func (s *bootState) setUpDataDisk() {
 	if len(s.fatalMessages) > 0 {
 		return
@@ -46,8 +47,8 @@ func (s *bootState) setUpDataDisk() {
 	}
 }
 
-// mountDataDisk mounts the data disk, and the state directory from it once it is there. It
-// returns the order as it is then.
+// mountDataDisk mounts the data disk. If the state directory is already on the disk, it bind-mounts
+// that directory too. It returns the updated order.
 func (s *bootState) mountDataDisk(o datadisk.Assignment) (datadisk.Assignment, error) {
 	part, err := s.waitForDisk(o.PartitionID, dataDiskTimeout)
 	if err != nil {
@@ -69,7 +70,8 @@ func (s *bootState) mountDataDisk(o datadisk.Assignment) (datadisk.Assignment, e
 			return o, errors.Join(err, syscall.Unmount(layout.DataDiskMountDir, 0))
 		}
 		o = adopted
-		// The last known time was noted on the card that is gone.
+		// The last known time was saved on the previous card, which is gone, so take it from the
+		// disk.
 		if err := saveTime(datadisk.LastUsed(state), lastKnownTimeFile); err != nil {
 			log.Print(err)
 		}
@@ -80,7 +82,7 @@ func (s *bootState) mountDataDisk(o datadisk.Assignment) (datadisk.Assignment, e
 	if err := bindMountState(state, layout.StateDir); err != nil {
 		return o, err
 	}
-	go func() { // ends when the card is wiped, or with the box
+	go func() { // exits when the wipe is done, or at shutdown
 		if err := datadisk.WipeFreeSpace(layout.DataDir); err != nil {
 			log.Printf("wipe the card: %v", err)
 		}
@@ -88,7 +90,8 @@ func (s *bootState) mountDataDisk(o datadisk.Assignment) (datadisk.Assignment, e
 	return o, nil
 }
 
-// checkDiskFilesystem looks at the file system of the disk, as is done with the card's.
+// checkDiskFilesystem checks the file system on the data disk in the same way as the one on the
+// card.
 func (s *bootState) checkDiskFilesystem(part string, o datadisk.Assignment) error {
 	f, err := os.Open(part)
 	if err != nil {
@@ -106,7 +109,9 @@ func (s *bootState) checkDiskFilesystem(part string, o datadisk.Assignment) erro
 	return nil
 }
 
-// waitForDisk waits until the kernel knows the disk, and no copy of it.
+// waitForDisk waits until the kernel knows exactly one disk with the partition part, and returns
+// the partition's device. A plugged-in copy of the disk is an error. After the timeout it returns
+// the last error.
 func (s *bootState) waitForDisk(part string, timeout time.Duration) (device string, err error) {
 	for deadline := time.Now().Add(timeout); ; time.Sleep(time.Second) {
 		if device, err = datadisk.FindPartition(s.root, "/dev", part); err == nil || time.Now().After(deadline) {
@@ -115,8 +120,8 @@ func (s *bootState) waitForDisk(part string, timeout time.Duration) (device stri
 	}
 }
 
-// bindMountState puts the state directory of the disk over that of the card. What the card
-// still has was moved, and is removed: an old state must never run again.
+// bindMountState bind-mounts the disk's state directory over the card's. It first removes the
+// card's copy, which has been migrated, because a box must never run from stale state.
 func bindMountState(onDisk, state string) error {
 	if _, err := os.Stat(onDisk); err != nil {
 		return err
@@ -130,7 +135,8 @@ func bindMountState(onDisk, state string) error {
 	return syscall.Mount(onDisk, state, "", syscall.MS_BIND, "")
 }
 
-// handleUnusableDisk goes on without the disk where nothing is on it yet, and does not run where all is.
+// handleUnusableDisk handles a data disk that cannot be used. If the data is still on the card, the
+// box continues without the disk. If the data is on the disk, redhen does not run.
 func (s *bootState) handleUnusableDisk(o datadisk.Assignment, err error) {
 	if !o.MoveComplete {
 		if err := datadisk.RemoveAssignment(layout.DataDir); err != nil {
@@ -156,7 +162,8 @@ func (s *bootState) handleUnusableDisk(o datadisk.Assignment, err error) {
 	s.recordFatal("What this box keeps is on the disk “%s”, which cannot be used (%v). Nothing was changed. Take the power off and on again; if that does not help, write the card anew and let the box take the place of the old one: what friends keep comes back.", o.DiskName, err)
 }
 
-// rebootWhenDiskAppears restarts the box when the disk that was not there is.
+// rebootWhenDiskAppears waits for the missing data disk to be plugged in and then reboots the box.
+// It returns at once if no disk is missing.
 func (s *bootState) rebootWhenDiskAppears() {
 	if s.missingDiskGUID == "" {
 		return
@@ -169,13 +176,13 @@ func (s *bootState) rebootWhenDiskAppears() {
 	}
 }
 
-// hungDiskTimeout is how long a restart waits for a disk.
+// hungDiskTimeout is how long a reboot waits for a disk that hangs.
 const hungDiskTimeout = 2 * time.Minute
 
-// syncAndReboot restarts the box, into the slot that is confirmed.
+// syncAndReboot syncs the disks and reboots the box into the confirmed slot.
 func syncAndReboot() {
 	synced := make(chan struct{})
-	go func() { // ends with the box at the latest
+	go func() { // exits at the reboot at the latest
 		syscall.Sync()
 		close(synced)
 	}()
@@ -188,21 +195,21 @@ func syncAndReboot() {
 	}
 }
 
-// diskMigration is the data of the box on its way from the card to a disk.
+// diskMigration is a move of the box's data from the card to a data disk.
 type diskMigration struct {
 	order                   datadisk.Assignment
-	copiedBytes, totalBytes atomic.Int64 // bytes
+	copiedBytes, totalBytes atomic.Int64 // in bytes
 }
 
-// progressMessage tells how far it is.
+// progressMessage describes the progress of the migration to the user.
 func (m *diskMigration) progressMessage() string {
 	const mib = 1 << 20
 	return fmt.Sprintf("What this box keeps moves from its card to %s: %d of %d MiB are there. Nothing is lost, and friends go on meanwhile. Leave the power on; the box comes back by itself.",
 		m.order.DiskName, m.copiedBytes.Load()/mib, m.totalBytes.Load()/mib)
 }
 
-// run moves all of it and restarts the box. Until the order says so, the card counts and
-// the move can begin again; from then on the disk does.
+// run copies all data and reboots the box. Until the order records the move as finished, the card
+// is authoritative and the migration can start over. From then on the disk is authoritative.
 func (m *diskMigration) run() {
 	begin := time.Now()
 	err := m.copyState()
@@ -214,7 +221,7 @@ func (m *diskMigration) run() {
 		log.Printf("move to %s: %v", m.order.DiskName, err)
 		m.order.MoveComplete, m.order.FailureReason = false, err.Error()
 		if err := m.order.Write(layout.DataDir); err != nil {
-			log.Print(err) // it is tried again after the restart
+			log.Print(err) // the migration is retried after the reboot
 		}
 	} else {
 		log.Printf("moved %d MiB to %s in %v", m.copiedBytes.Load()>>20, m.order.DiskName, time.Since(begin).Round(time.Second))

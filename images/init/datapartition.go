@@ -14,7 +14,7 @@ import (
 	"redhen/images/layout"
 )
 
-// prepareDataPartition has a file system on the data partition before gokrazy mounts it.
+// prepareDataPartition ensures that the data partition has a file system before gokrazy mounts it.
 func (s *bootState) prepareDataPartition() {
 	begin := time.Now()
 	formattedSize, err := s.formatDataIfFresh()
@@ -26,7 +26,8 @@ func (s *bootState) prepareDataPartition() {
 	}
 }
 
-// formatDataIfFresh makes the file system of a fresh card and returns its size, 0 when there is one.
+// formatDataIfFresh grows and formats the data partition of a fresh card and returns its size in
+// bytes. It returns 0 if the partition already has a file system.
 func (s *bootState) formatDataIfFresh() (formattedSize int64, err error) {
 	names, err := layout.FindBootDisk(s.root)
 	if err != nil {
@@ -61,8 +62,8 @@ func (s *bootState) formatDataIfFresh() (formattedSize int64, err error) {
 	return size, datapart.Format(f, size)
 }
 
-// growDataPartition has the data partition reach to the end of the disk, in the table and in the
-// kernel's mind.
+// growDataPartition extends the data partition to the end of the disk, both in the partition table
+// and in the running kernel. It returns the new size in bytes.
 func growDataPartition(disk string) (int64, error) {
 	f, err := os.OpenFile(disk, os.O_RDWR, 0)
 	if err != nil {
@@ -80,7 +81,8 @@ func growDataPartition(disk string) (int64, error) {
 	return x.Size, resizeKernelPartition(f, layout.DataPartition, x)
 }
 
-// resizeKernelPartition tells the kernel where a partition ends now (BLKPG, linux/blkpg.h).
+// resizeKernelPartition tells the kernel the new extent of a partition (the BLKPG ioctl,
+// linux/blkpg.h).
 func resizeKernelPartition(disk *os.File, part int, x layout.Extent) error {
 	const (
 		ioctlBLKPG        = 0x1269
@@ -103,7 +105,8 @@ func resizeKernelPartition(disk *os.File, part int, x layout.Extent) error {
 	return nil
 }
 
-// checkDataMount looks whether gokrazy could mount the data partition of this card for writing, and has it spared.
+// checkDataMount checks that gokrazy has mounted this card's data partition read-write. It then
+// remounts the partition with lowWearMountFlags.
 func (s *bootState) checkDataMount() {
 	if len(s.fatalMessages) > 0 {
 		return
@@ -112,7 +115,7 @@ func (s *bootState) checkDataMount() {
 	if err != nil {
 		log.Print(err)
 	}
-	names, _ := layout.FindBootDisk(s.root) // prepareDataPartition has found it
+	names, _ := layout.FindBootDisk(s.root) // prepareDataPartition already found the disk
 	if !isMountedWritable(string(b), names.Partition(layout.DataPartition), layout.DataDir) {
 		s.recordFatal("The part of the card for data cannot be written to. Nothing on it was changed. The card may be locked or worn out; what friends keep is safe, and a new card takes this one's place.")
 		return
@@ -122,11 +125,13 @@ func (s *bootState) checkDataMount() {
 	}
 }
 
-// lowWearMountFlags has ext4 write no times of reading, and those of writing along with other changes or twice a day. Else its
-// journal notes every five seconds when the raft log was written, which takes half as much again as the log.
+// lowWearMountFlags makes ext4 skip access times, and write modification times only along with
+// other changes or twice a day. Otherwise the ext4 journal records the raft log's modification time
+// every five seconds, which adds half as much again to what the log itself writes.
 const lowWearMountFlags = syscall.MS_NOATIME | 1<<25 // MS_LAZYTIME
 
-// isMountedWritable reports whether a table of mounts has a device writable at dir.
+// isMountedWritable reports whether the mount table, in the format of /proc/self/mounts, shows
+// device mounted read-write at dir.
 func isMountedWritable(mounts, device, dir string) (ok bool) {
 	for line := range strings.Lines(mounts) {
 		if f := strings.Fields(line); len(f) > 3 && f[1] == dir {

@@ -8,8 +8,11 @@ import (
 	"redhen/board/ifaddr"
 )
 
-// manageEthernet has each port with a cable on the network, also while redhen does not run. gokrazy
-// must supervise by then: its dhcp tells of an address by a signal that would end this program before.
+// manageEthernet keeps every Ethernet port that has a cable connected to the network, even while
+// redhen is not running.
+//
+// It must be called after gokrazy has started supervising. gokrazy's dhcp program announces a new
+// address with a signal, which would terminate this process before that point.
 func (s *bootState) manageEthernet() {
 	ethernet.ManagePorts(context.Background(), ethernet.Config{
 		Root: s.root, SetUp: ethernet.SetUp, Logger: slog.Default(),

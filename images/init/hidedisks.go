@@ -10,25 +10,28 @@ import (
 	"redhen/images/layout"
 )
 
-// sysBlockDir is where the kernel lists the disks.
+// sysBlockDir is the sysfs directory in which the kernel lists block devices.
 const sysBlockDir = "/sys/block"
 
-// withOtherDisksHidden has gokrazy set the system up while the card that runs seems to be the only disk. The
-// partitions of all cards have the same GUIDs. Of two, the kernel takes its root from the first,
-// and gokrazy would take the data from the last: from a gift that is still in the reader.
+// withOtherDisksHidden calls boot, which has gokrazy set up the system, while the boot card appears
+// to be the only disk.
+//
+// The partitions of all cards have the same GUIDs. With two cards plugged in, the kernel takes its
+// root file system from the first, but gokrazy would mount the data partition of the last. That
+// could be a gift card that is still in the reader.
 func (s *bootState) withOtherDisksHidden(boot func() error) error {
 	names, err := layout.FindBootDisk(s.root)
 	if err == nil {
 		err = hideDisksExcept(path.Base(names.Disk))
 	}
 	if err != nil {
-		log.Printf("hide other disks: %v", err) // checkDataMount sees whose data is mounted
+		log.Printf("hide other disks: %v", err) // checkDataMount detects another card's data
 		return boot()
 	}
 	return errors.Join(boot(), syscall.Unmount(sysBlockDir, syscall.MNT_DETACH))
 }
 
-// hideDisksExcept covers the list of disks with one that has this disk alone.
+// hideDisksExcept mounts a tmpfs over /sys/block that lists only the named disk.
 func hideDisksExcept(name string) error {
 	entry := path.Join(sysBlockDir, name)
 	target, err := os.Readlink(entry)

@@ -20,7 +20,7 @@ func TestIsMountedWritable(t *testing.T) {
 		{other + "/dev/vda4 /perm ext4 rw 0 0\n", true},
 		{other + "/dev/vda4 /perm ext4 ro,relatime 0 0\n", false},
 		{other + "/dev/vda4 /permanent ext4 rw 0 0\n", false},
-		{other + "/dev/vdb4 /perm ext4 rw 0 0\n", false}, // of another card
+		{other + "/dev/vdb4 /perm ext4 rw 0 0\n", false}, // another card's data partition
 		{other, false}, {"", false}, {"short /perm\n", false},
 	} {
 		if got := isMountedWritable(c.mounts, "/dev/vda4", layout.DataDir); got != c.want {

@@ -1,7 +1,7 @@
-// Command init is the first program that runs on a box. It makes the data partition at
-// the first start, has gokrazy set the system up, watches a slot that is on trial, runs
-// redhen, and watches that too. What goes wrong on the way becomes a sentence on a page, never a loop of
-// restarts.
+// Command init is the first program that runs on a box (PID 1). It creates the data partition at
+// the first boot and has gokrazy set up the system. It then supervises a slot on trial (an update
+// that is not confirmed yet), runs redhen, and restarts redhen if it hangs. A failure during boot
+// is shown as a message on a web page and never causes a reboot loop.
 package main
 
 import (
@@ -18,17 +18,17 @@ import (
 	"redhen/images/layout"
 )
 
-// programs of the image.
+// Paths of the programs in the image.
 const (
 	redhenPath    = "/user/redhen"
 	initPath      = "/gokrazy/init"
-	gokrazyBinDir = "/gokrazy/" // folder of gokrazy's own programs
+	gokrazyBinDir = "/gokrazy/" // directory of gokrazy's own programs
 )
 
 func main() {
 	if isModprobe, err := kmod.RunAsModprobe(os.Args[1:]); isModprobe {
 		if err != nil {
-			os.Exit(1) // most of what the kernel asks for is built in, or for other machines
+			os.Exit(1) // most requested modules are built in, or for other machines
 		}
 		return
 	}
@@ -51,22 +51,22 @@ func main() {
 	hung := consumeHangMarker()
 	s.writeFaultsFile()
 	s.restoreClock()
-	go saveTimePeriodically() // ends with the box
+	go saveTimePeriodically() // runs until shutdown
 	if s.migration == nil {
-		go s.superviseTrial() // the same
+		go s.superviseTrial() // exits at shutdown at the latest
 	}
 	services := s.services()
 	log.Printf("up in %v, slot %s", time.Since(begin).Round(time.Millisecond), s.runningSlot())
 	if err := gokrazy.SuperviseServices(services); err != nil {
 		log.Printf("supervise: %v", err)
 	} else {
-		go s.manageEthernet() // ends with the box
+		go s.manageEthernet() // runs until shutdown
 	}
 	if s.canRunRedhen() {
 		s.runWatchdog(hung)
 	}
 	s.serveStatusPage()
-	go s.displayStatus() // ends with the box
+	go s.displayStatus() // exits at shutdown at the latest
 	if s.migration != nil {
 		s.migration.run()
 	}
@@ -74,9 +74,9 @@ func main() {
 	select {}
 }
 
-// loadWifiDrivers loads those of the radios. The kernel asks for further parts of them, and
-// gets them from this program. Firmware that no image has is taken from the FAT, where
-// people can put it.
+// loadWifiDrivers loads the Wi-Fi drivers. It also registers this program as the kernel's modprobe
+// helper, because the kernel requests further modules for those drivers. Firmware that no image
+// includes is loaded from the FAT boot partition, where users can put it.
 func loadWifiDrivers() {
 	if err := errors.Join(kmod.RegisterModprobe(initPath), kmod.SetFirmwarePath(layout.BootDir+"/firmware")); err != nil {
 		log.Print(err)
@@ -88,11 +88,12 @@ func loadWifiDrivers() {
 	}
 }
 
-// canRunRedhen reports whether redhen runs: not without a place for data, where it would take
-// itself for a new box, nor while that moves.
+// canRunRedhen reports whether redhen should be started. Redhen does not run without a place for
+// its data, because it would take itself for a new box. It also does not run while the data is
+// being migrated.
 func (s *bootState) canRunRedhen() bool { return len(s.fatalMessages) == 0 && s.migration == nil }
 
-// services are what runs on a box.
+// services returns the programs that gokrazy is to supervise.
 func (s *bootState) services() []*gokrazy.Service {
 	var all []*gokrazy.Service
 	for _, name := range []string{"randomd", "ntp"} {

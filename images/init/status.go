@@ -13,11 +13,11 @@ import (
 	"redhen/board/panel"
 )
 
-// redrawInterval is how often the screen shows how far a move is.
+// redrawInterval is how often the screen is updated with the progress of a migration.
 const redrawInterval = 10 * time.Second
 
-// statusMessage is what people have to know where redhen does not run: what is wrong, or what is
-// being done.
+// statusMessage returns what the user needs to know while redhen is not running: what is wrong, or
+// what the box is doing.
 func (s *bootState) statusMessage() (title string, texts []string) {
 	if s.migration != nil {
 		return "This box moves", []string{s.migration.progressMessage()}
@@ -25,13 +25,15 @@ func (s *bootState) statusMessage() (title string, texts []string) {
 	return "This box cannot run", s.fatalMessages
 }
 
-// serveStatusPage answers every request with what is said.
+// serveStatusPage starts an HTTP server on port 80 that answers every request with the status
+// message.
 func (s *bootState) serveStatusPage() {
 	srv := &http.Server{Addr: ":80", ReadHeaderTimeout: 15 * time.Second, Handler: s.statusHandler()}
-	go func() { log.Print(srv.ListenAndServe()) }() // ends with the box
+	go func() { log.Print(srv.ListenAndServe()) }() // runs until shutdown
 }
 
-// statusHandler is the one page while redhen does not run.
+// statusHandler returns the handler for the only page that the box serves while redhen is not
+// running.
 func (s *bootState) statusHandler() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		title, texts := s.statusMessage()
@@ -44,15 +46,17 @@ func (s *bootState) statusHandler() http.Handler {
 	})
 }
 
-// statusScreen is the same for the screen.
+// statusScreen returns the status message in the form that the screen displays.
 func (s *bootState) statusScreen() panel.ScreenContent {
 	title, texts := s.statusMessage()
 	return panel.ScreenContent{Title: title, StatusText: strings.Join(texts, " ")}
 }
 
-// displayStatus shows what is said on the screen, and by the light that something is. It ends with
-// the box, or where there is no screen. Redhen is what joins a Wi-Fi: without it and without
-// a cable nobody reaches the page.
+// displayStatus shows the status message on the screen and signals the state with the LED. It runs
+// until shutdown, or returns if the box has no screen.
+//
+// The screen matters because redhen is the program that joins a Wi-Fi network. Without redhen and
+// without a cable, nobody can reach the status page.
 func (s *bootState) displayStatus() {
 	light := panel.LEDError
 	if s.migration != nil {
@@ -72,7 +76,7 @@ func (s *bootState) displayStatus() {
 	}
 }
 
-// redrawLoop keeps the screen up to date until that fails.
+// redrawLoop keeps the screen up to date until drawing fails.
 func (s *bootState) redrawLoop(frame *panel.Framebuffer) error {
 	painter, err := panel.NewPainter()
 	if err != nil {

@@ -9,9 +9,9 @@ import (
 	"redhen/images/update/slot"
 )
 
-// superviseTrial restarts a box whose slot is on trial and was not confirmed in time; the boot
-// loader then starts the other one. It is here and not in redhen, since what is on
-// trial may be a redhen that does not even start.
+// superviseTrial reboots the box if the running slot is on trial and is not confirmed in time. The
+// boot loader then starts the other slot. This check is in init instead of redhen because the
+// release on trial may contain a redhen that does not even start.
 func (s *bootState) superviseTrial() {
 	l, err := slot.Open()
 	if err != nil {
@@ -23,12 +23,13 @@ func (s *bootState) superviseTrial() {
 	enforceTrialTimeout(l, layout.TrialTimeoutFromCmdline(s.cmdline()))
 }
 
-// enforceTrialTimeout returns when the slot is not on trial.
+// enforceTrialTimeout waits for the timeout if the running slot is on trial, and reboots if the
+// slot is still unconfirmed by then. It returns at once if the slot is not on trial.
 func enforceTrialTimeout(l slot.Loader, timeout time.Duration) {
 	trial, err := l.OnTrial()
 	if err != nil {
 		log.Print(err)
-		return // it cannot be confirmed either, and nothing is gained by a restart
+		return // the slot cannot be confirmed either, so a reboot would not help
 	}
 	if !trial {
 		if err := l.DiscardFailedTrial(); err != nil {

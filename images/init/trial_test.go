@@ -11,10 +11,10 @@ import (
 	"redhen/images/update/slot"
 )
 
-// fakeLoader is a boot loader that remembers.
+// fakeLoader is a boot loader that records the calls made to it.
 type fakeLoader struct {
 	slot.Loader
-	mu           sync.Mutex // guards trial
+	mu           sync.Mutex // guards onTrial
 	onTrial      bool
 	err          error
 	restartedAt  time.Time

@@ -17,27 +17,29 @@ import (
 )
 
 const (
-	// healthURL is what redhen answers as long as its parts take turns.
+	// healthURL is the health check that redhen answers as long as it is not deadlocked.
 	healthURL = "http://127.0.0.1/healthz"
-	// hangMarkerFile is layout.HangMarkerPath across a restart of the box for that reason.
+	// hangMarkerFile carries the content of [layout.HangMarkerPath] across a reboot that a hang has
+	// caused.
 	hangMarkerFile = layout.DataDir + "/hung"
-	// minRebootInterval is how long such a restart is not followed by another.
+	// minRebootInterval is the minimum time between two reboots for a hang.
 	minRebootInterval = 24 * time.Hour
 )
 
-// watchdog has a redhen that hangs started again, and restarts the box where that does not
-// help. gokrazy starts again only what ended, and feeds the hardware's watchdog whatever
-// redhen does.
+// watchdog restarts redhen when it hangs, and reboots the box if that does not help. gokrazy does
+// not cover this case: it restarts only programs that have exited, and it feeds the hardware
+// watchdog whatever redhen does.
 type watchdog struct {
-	baseTimeout   time.Duration // a fifth of it is time enough for one answer
-	rebootHoldoff time.Duration // from now on, in which the box is not restarted
+	baseTimeout   time.Duration // base of all time limits; one probe may take a fifth of it
+	rebootHoldoff time.Duration // time from the start during which the box is not rebooted
 	probe         func() bool
-	kill          func() // gokrazy starts redhen again
+	kill          func() // kills redhen, which gokrazy then restarts
 	reboot        func()
 }
 
-// run ends with the box. A redhen that answered may be silent for twice the patience, since
-// a small box can be busy; one that has just started for six times, since it reads its log.
+// run probes redhen until the box shuts down. After redhen has answered, it may be silent for twice
+// the base timeout, because a small box can be busy. After a start it may be silent for six times
+// the base timeout, because it has to read its raft log.
 func (w *watchdog) run() {
 	maxSilence, maxStartupSilence := 2*w.baseTimeout, 6*w.baseTimeout
 	begin := time.Now()
@@ -49,7 +51,7 @@ func (w *watchdog) run() {
 		case time.Since(last) < allowed:
 		case killed && time.Since(begin) >= w.rebootHoldoff:
 			w.reboot()
-			last, begin, w.rebootHoldoff = time.Now(), time.Now(), minRebootInterval // it did not: not soon again
+			last, begin, w.rebootHoldoff = time.Now(), time.Now(), minRebootInterval // the reboot failed; do not retry soon
 		default:
 			w.kill()
 			last, allowed, killed = time.Now(), maxStartupSilence, true
@@ -57,7 +59,8 @@ func (w *watchdog) run() {
 	}
 }
 
-// consumeHangMarker reports, once, whether the box was restarted because redhen hung.
+// consumeHangMarker reports whether the box was rebooted because redhen hung. It moves the marker
+// file to [layout.HangMarkerPath], so only the first call returns true.
 func consumeHangMarker() bool {
 	at, err := os.ReadFile(hangMarkerFile)
 	if err == nil {
@@ -69,7 +72,7 @@ func consumeHangMarker() bool {
 	return at != nil
 }
 
-// writeFileWithDir writes a file in a folder that may be missing.
+// writeFileWithDir writes a file and creates its directory if necessary.
 func writeFileWithDir(name string, text []byte) error {
 	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
 		return err
@@ -77,7 +80,7 @@ func writeFileWithDir(name string, text []byte) error {
 	return os.WriteFile(name, text, 0o644)
 }
 
-// runWatchdog watches the redhen of this box.
+// runWatchdog runs the watchdog for this box's redhen. It does not return.
 func (s *bootState) runWatchdog(rebootedForHang bool) {
 	w := watchdog{baseTimeout: layout.TrialTimeoutFromCmdline(s.cmdline()), kill: s.killRedhen, reboot: rebootAfterHang}
 	w.probe = func() bool { return isResponding(healthURL, w.baseTimeout/5) }
@@ -87,7 +90,8 @@ func (s *bootState) runWatchdog(rebootedForHang bool) {
 	w.run()
 }
 
-// isResponding reports whether anything is said at a page, be it that something is wrong.
+// isResponding reports whether url sends any HTTP response within the timeout. An error status
+// counts as a response.
 func isResponding(url string, timeout time.Duration) bool {
 	c := http.Client{
 		Timeout: timeout, Transport: &http.Transport{DisableKeepAlives: true},
@@ -101,7 +105,8 @@ func isResponding(url string, timeout time.Duration) bool {
 	return true
 }
 
-// killRedhen ends redhen and what it started, and leaves word for the next one.
+// killRedhen kills redhen and its child processes, and records the hang for the next redhen to
+// report.
 func (s *bootState) killRedhen() {
 	log.Print("redhen does not answer; it is started again")
 	err := errors.Join(writeFileWithDir(layout.HangMarkerPath, layout.EncodeHangMarker(time.Now())), killProcessGroup(s.root, redhenPath))
@@ -110,8 +115,8 @@ func (s *bootState) killRedhen() {
 	}
 }
 
-// killProcessGroup ends a program that this one started, with what that started: gokrazy gives each
-// service a group of its own.
+// killProcessGroup kills program, which must be a child of this process, together with the
+// processes that it has started. gokrazy gives each service its own process group.
 func killProcessGroup(root fs.FS, program string) error {
 	pid, err := findChildProcess(root, program, os.Getpid())
 	if err != nil {
@@ -120,11 +125,12 @@ func killProcessGroup(root fs.FS, program string) error {
 	return syscall.Kill(-pid, syscall.SIGKILL)
 }
 
-// rebootAfterHang restarts the box, which will know why. A disk that hangs holds up neither.
+// rebootAfterHang writes the marker that records the hang and then reboots the box. A disk that
+// hangs blocks neither step for longer than hungDiskTimeout.
 func rebootAfterHang() {
 	log.Print("redhen does not answer, though it was started again; the box restarts")
 	written := make(chan error, 1)
-	go func() { written <- writeFileWithDir(hangMarkerFile, layout.EncodeHangMarker(time.Now())) }() // ends with the box at the latest
+	go func() { written <- writeFileWithDir(hangMarkerFile, layout.EncodeHangMarker(time.Now())) }() // exits at the reboot at the latest
 	select {
 	case err := <-written:
 		if err != nil {
@@ -135,7 +141,8 @@ func rebootAfterHang() {
 	syncAndReboot()
 }
 
-// findChildProcess finds the process of a program that another one started; root is rooted at /.
+// findChildProcess returns the PID of the process that runs program and is a child of parent. The
+// file system root must be rooted at /.
 func findChildProcess(root fs.FS, program string, parent int) (pid int, err error) {
 	entries, err := fs.ReadDir(root, "proc")
 	if err != nil {
@@ -148,13 +155,13 @@ func findChildProcess(root fs.FS, program string, parent int) (pid int, err erro
 		}
 		exe, err := fs.ReadLink(root, "proc/"+e.Name()+"/exe")
 		if err != nil || exe != program {
-			continue // a process that ended has none
+			continue // a process that has exited has no exe link
 		}
 		stat, err := fs.ReadFile(root, "proc/"+e.Name()+"/stat")
 		if err != nil {
 			continue
 		}
-		_, rest, _ := strings.Cut(string(stat), ") ") // the name stands in parentheses
+		_, rest, _ := strings.Cut(string(stat), ") ") // skip the command name, which is in parentheses
 		if f := strings.Fields(rest); len(f) > 1 && f[1] == strconv.Itoa(parent) {
 			return pid, nil
 		}

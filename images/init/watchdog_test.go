@@ -18,8 +18,9 @@ import (
 	"redhen/provision/testtier"
 )
 
-// simulateWatchdog lets a watch run for a time over a redhen that answers when alive says so, with
-// how long it runs already; it returns what was done, and after how many minutes.
+// simulateWatchdog runs w for the given length of simulated time against a fake redhen. The fake
+// answers a probe if alive returns true for its uptime and its number of starts. The result lists
+// each action of the watchdog with its time in minutes.
 func simulateWatchdog(t *testing.T, w watchdog, length time.Duration, alive func(since time.Duration, starts int) bool) string {
 	t.Helper()
 	var actions []string
@@ -34,7 +35,7 @@ func simulateWatchdog(t *testing.T, w watchdog, length time.Duration, alive func
 		w.kill, w.reboot = func() { record("end") }, func() { record("restart") }
 		w.probe = func() bool {
 			if time.Since(begin) > length {
-				runtime.Goexit() // the watch itself ends with the box
+				runtime.Goexit() // the watchdog itself never returns
 			}
 			return alive(time.Since(started), starts)
 		}
@@ -44,8 +45,8 @@ func simulateWatchdog(t *testing.T, w watchdog, length time.Duration, alive func
 	return strings.Join(actions, ", ")
 }
 
-// Rule: who watches is patient with a busy box, ends a redhen that hangs, restarts the box
-// only where that does not help, and never goes round in circles.
+// The watchdog tolerates a busy box, kills a redhen that hangs, reboots the box only if that does
+// not help, and never causes a reboot loop.
 func TestWatchdog_RestartsHungRedhen(t *testing.T) {
 	const day = 24 * time.Hour
 	for _, c := range []struct {
@@ -78,7 +79,7 @@ func TestIsResponding_AcceptsAnyStatus(t *testing.T) {
 	if !isResponding(unhealthy.URL, time.Minute) {
 		t.Error("who says that something is wrong counts as silent")
 	}
-	silent, err := net.Listen("tcp", "127.0.0.1:0") // the kernel takes the call, nobody answers
+	silent, err := net.Listen("tcp", "127.0.0.1:0") // the kernel accepts connections, but nothing answers
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,7 +89,7 @@ func TestIsResponding_AcceptsAnyStatus(t *testing.T) {
 	}
 }
 
-// A program that was stopped does not hear a friendly word; it is found and ended all the same.
+// A process that was stopped with SIGSTOP does not react to SIGTERM. It is still found and killed.
 func TestKillProcessGroup_KillsStoppedProcess(t *testing.T) {
 	sleep := testtier.RequireTool(t, "sleep")
 	cmd := exec.Command(sleep, "600")

@@ -8,42 +8,42 @@ import (
 	"slices"
 )
 
-// Fault is something that the start of the system found wrong and that redhen runs with:
-// facts, for redhen to say.
+// Fault is a problem that init found during boot and that does not prevent redhen from running. It
+// holds only the facts; redhen turns them into a message.
 type Fault struct {
 	Code   FaultCode `json:"code"`
-	Disk   string    `json:"disk,omitempty"` // the data disk that it is about, as Order.Words
-	Detail string    `json:"why,omitempty"`  // what the system says, for a helper
+	Disk   string    `json:"disk,omitempty"` // name of the affected data disk, as in [datadisk.Assignment.DiskName]
+	Detail string    `json:"why,omitempty"`  // the system's error message, for troubleshooting
 }
 
-// FaultCode says what is wrong.
+// FaultCode identifies the kind of a Fault.
 type FaultCode string
 
-// What can be wrong.
+// The fault codes, and the limits of the faults file.
 const (
-	FaultCardErrors         FaultCode = "card-faulty" // the file system of the card has had errors
-	FaultDiskErrors         FaultCode = "disk-faulty" // that of the data disk
-	FaultMigrationFailed    FaultCode = "not-moved"   // the data stays on the card; Why
-	FaultDiskNotAdopted     FaultCode = "not-taken"   // the box does not go on with what the disk has; Why
-	FaultSetupFailed        FaultCode = "not-set-up"  // the rest of the system; Why
-	FaultSettingsUnreadable FaultCode = "no-settings" // the FAT cannot be read; Why
-	maxFaults                         = 20            // in the file
-	maxFaultDetailLen                 = 500           // bytes
+	FaultCardErrors         FaultCode = "card-faulty" // the card's file system has had errors
+	FaultDiskErrors         FaultCode = "disk-faulty" // the data disk's file system has had errors
+	FaultMigrationFailed    FaultCode = "not-moved"   // the data stays on the card; see Detail
+	FaultDiskNotAdopted     FaultCode = "not-taken"   // the box did not adopt the data found on the disk; see Detail
+	FaultSetupFailed        FaultCode = "not-set-up"  // setting up the rest of the system failed; see Detail
+	FaultSettingsUnreadable FaultCode = "no-settings" // the boot partition cannot be read; see Detail
+	maxFaults                         = 20            // per file
+	maxFaultDetailLen                 = 500           // in bytes
 )
 
-// EncodeFaults returns what is to stand at Trouble: one fault a line.
+// EncodeFaults returns the content of the file at BootFaultsPath: one fault per line, as JSON.
 func EncodeFaults(faults []Fault) []byte {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
 	for _, f := range faults[:min(len(faults), maxFaults)] {
 		f.Detail = f.Detail[:min(len(f.Detail), maxFaultDetailLen)]
-		_ = e.Encode(f) // a buffer takes everything
+		_ = e.Encode(f) // writing to a buffer never fails
 	}
 	return b.Bytes()
 }
 
-// ReadFaults returns what the start of the system found wrong; none where it left no
-// file. With an error, as much as could be read.
+// ReadFaults returns the faults that init found during boot, or none if init left no file. If it
+// returns an error, it also returns the faults that it could read.
 func ReadFaults(root fs.FS) (list []Fault, err error) {
 	b, err := ReadSmallFile(root, BootFaultsPath[1:])
 	if errors.Is(err, fs.ErrNotExist) {

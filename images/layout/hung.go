@@ -7,11 +7,12 @@ import (
 	"time"
 )
 
-// EncodeHangMarker returns what is to stand at Hung.
+// EncodeHangMarker returns the content of the file at HangMarkerPath for a hang at the given time.
 func EncodeHangMarker(at time.Time) []byte { return []byte(strconv.FormatInt(at.Unix(), 10) + "\n") }
 
-// ReadHangMarker returns when redhen was ended last since it did not answer; false where it was
-// not since the box started, and not restarted for that either.
+// ReadHangMarker returns the time at which init last killed redhen because it did not respond. It
+// returns false if that has not happened since boot and the box was not rebooted for that reason
+// either.
 func ReadHangMarker(root fs.FS) (at time.Time, hung bool) {
 	b, err := ReadSmallFile(root, HangMarkerPath[1:])
 	if err != nil {

@@ -1,6 +1,7 @@
-// Package layout says what is where on a card: the partitions, the names of the files
-// on its FAT, and what tells the kernel which slot it runs from. An image is built by
-// it, a box starts by it, an update is written by it.
+// Package layout defines the layout of a box's SD card or boot disk: the partitions, the file names
+// on the FAT boot partition, and the kernel parameters that select a slot. A slot is one of the two
+// (A/B) places for a kernel and a root file system. The image builder, the boot process and the
+// updater all use these definitions.
 package layout
 
 import (
@@ -8,40 +9,40 @@ import (
 	"strings"
 )
 
-// Numbers of the partitions.
+// Partition numbers.
 const (
-	BootPartition  = 1 // FAT32: boot loader, one kernel for each slot, room for settings
+	BootPartition  = 1 // FAT32: boot loader, one kernel per slot, space for settings
 	RootAPartition = 2 // squashfs
 	RootBPartition = 3 // squashfs
-	DataPartition  = 4 // ext4: made, and grown to the end of the card, at the first start
+	DataPartition  = 4 // ext4: formatted and grown to the end of the card at first boot
 )
 
-// Sizes, in bytes.
+// Sizes and offsets, in bytes.
 const (
 	mib         = 1 << 20
 	SectorSize  = 512
 	BootStart   = 4 * mib
-	BootSize    = 192 * mib // two kernels of 46 MiB and the firmware, more than half of it free
+	BootSize    = 192 * mib // two 46 MiB kernels and the firmware; more than half stays free
 	RootSize    = 160 * mib
 	MinDataSize = 64 * mib
 	DataStart   = BootStart + BootSize + 2*RootSize
-	// ImageSize is the size of an image; it holds the spare partition table at its end.
+	// ImageSize is the size of a disk image, including the backup partition table at its end.
 	ImageSize = DataStart + MinDataSize + mib
 )
 
-// Board is a kind of image.
+// Board identifies the kind of hardware that an image is built for.
 type Board string
 
-// The boards.
+// The supported boards.
 const (
 	AMD64 Board = "vm-amd64"  // PCs and virtual machines
 	ARM64 Board = "box-arm64" // Raspberry Pi 3, 4, 5, Zero 2 W; virtual machines
 )
 
-// Boards returns all of them.
+// Boards returns all supported boards.
 func Boards() []Board { return []Board{AMD64, ARM64} }
 
-// Arch is what Go calls the processor of a board.
+// Arch returns the board's processor architecture as a GOARCH value.
 func (b Board) Arch() string {
 	if b == ARM64 {
 		return "arm64"
@@ -49,10 +50,10 @@ func (b Board) Arch() string {
 	return "amd64"
 }
 
-// ReleaseFileName is the name of one of a release's files for the board, by its ending.
+// ReleaseFileName returns the name of the board's release file with the extension ext.
 func (b Board) ReleaseFileName(ext string) string { return "redhen-" + string(b) + ext }
 
-// Validate refuses a board that is none.
+// Validate returns an error if b is not a supported board.
 func (b Board) Validate() error {
 	if b != AMD64 && b != ARM64 {
 		return fmt.Errorf("board %q: want %s or %s", string(b), AMD64, ARM64)
@@ -60,10 +61,10 @@ func (b Board) Validate() error {
 	return nil
 }
 
-// Slot is one of the two places for a system.
+// Slot is one of the two (A/B) places on a card for a kernel and a root file system.
 type Slot string
 
-// The slots.
+// The two slots.
 const (
 	SlotA Slot = "a"
 	SlotB Slot = "b"
@@ -77,7 +78,7 @@ func (s Slot) Other() Slot {
 	return SlotA
 }
 
-// RootPartition is the number of the partition with the slot's root.
+// RootPartition returns the number of the partition that holds the slot's root file system.
 func (s Slot) RootPartition() int {
 	if s == SlotB {
 		return RootBPartition
@@ -85,39 +86,39 @@ func (s Slot) RootPartition() int {
 	return RootAPartition
 }
 
-// KernelDir is the folder on the FAT with the slot's kernel, by the name that a boot loader
-// takes: with slashes, none at the ends.
+// KernelDir returns the directory on the boot partition that holds the slot's kernel. The path has
+// the form that boot loaders expect: separated by slashes, with no leading or trailing slash.
 func (s Slot) KernelDir() string { return "redhen/" + string(s) }
 
-// Where a running box finds things.
+// Paths on a running box.
 const (
-	BootDir          = "/boot"               // the FAT is mounted here
-	DataDir          = "/perm"               // the data partition is mounted here
+	BootDir          = "/boot"               // mount point of the FAT boot partition
+	DataDir          = "/perm"               // mount point of the data partition
 	StateDir         = "/perm/redhen"        // state directory of the box
-	DataDiskMountDir = "/perm/disk"          // a data disk is mounted here, and its DataDiskStateDir at StateDir
-	ReleaseInfoDir   = "/etc/redhen"         // about the image: release.json, update.pub
-	BootFaultsPath   = "/run/redhen/trouble" // what the start of the system found wrong; see Fault
-	HangMarkerPath   = "/run/redhen/hung"    // when redhen was ended since it did not answer; see EncodeHangMarker
+	DataDiskMountDir = "/perm/disk"          // mount point of a data disk; its DataDiskStateDir is bound to StateDir
+	ReleaseInfoDir   = "/etc/redhen"         // describes the image: release.json, update.pub
+	BootFaultsPath   = "/run/redhen/trouble" // faults that init found during boot; see Fault
+	HangMarkerPath   = "/run/redhen/hung"    // time at which init killed a hung redhen; see EncodeHangMarker
 )
 
-// DataDiskStateDir is the folder of a data disk that holds the state directory of the box.
+// DataDiskStateDir is the directory on a data disk that holds the box's state directory.
 const DataDiskStateDir = "redhen"
 
-// Names on the FAT.
+// Names of files and directories on the boot partition.
 const (
 	KernelFile     = "vmlinuz"
 	BootEntriesDir = "loader/entries"
-	ConfigTxt      = "config.txt"  // of a Raspberry Pi
-	TrybootTxt     = "tryboot.txt" // read instead of it once, when the restart asks for that
+	ConfigTxt      = "config.txt"  // Raspberry Pi firmware configuration
+	TrybootTxt     = "tryboot.txt" // replaces config.txt for one boot, if the reboot requests it
 	CmdlineTxt     = "cmdline.txt"
 	SettingsFile   = "redhen.toml" // see provision/seed
 )
 
-// Parameter that tells a running box its slot, on the kernel's command line.
+// slotParameter is the kernel parameter that tells a running box which slot it has booted from.
 const slotParameter = "redhen.slot="
 
-// Cmdline returns the kernel's command line for a slot. Console names come first: the
-// last of them is the one that programs write to.
+// Cmdline returns the kernel command line for a slot. The consoles come first. Programs write to
+// the last console in the list.
 func Cmdline(b Board, s Slot, consoles ...string) string {
 	line := ""
 	for _, c := range consoles {
@@ -131,7 +132,7 @@ func Cmdline(b Board, s Slot, consoles ...string) string {
 	return line
 }
 
-// CmdlineWithSlot is a kernel's command line, made by Cmdline, for another slot.
+// CmdlineWithSlot rewrites a kernel command line from [Cmdline] so that it boots slot s.
 func CmdlineWithSlot(line string, s Slot) string {
 	fields := strings.Fields(line)
 	for i, w := range fields {
@@ -145,13 +146,14 @@ func CmdlineWithSlot(line string, s Slot) string {
 	return strings.Join(fields, " ")
 }
 
-// SlotFromCmdline returns the slot that a kernel's command line names; of another system's, false.
+// SlotFromCmdline returns the slot that a kernel command line names. It returns false for the
+// command line of another operating system.
 func SlotFromCmdline(cmdline string) (Slot, bool) {
 	v, ok := lookupParameter(cmdline, slotParameter)
 	return Slot(v), ok && (v == string(SlotA) || v == string(SlotB))
 }
 
-// lookupParameter returns the value of the first parameter that begins so.
+// lookupParameter returns the value of the first kernel parameter that starts with prefix.
 func lookupParameter(cmdline, prefix string) (string, bool) {
 	for _, word := range strings.Fields(cmdline) {
 		if v, ok := strings.CutPrefix(word, prefix); ok {

@@ -10,7 +10,8 @@ import (
 	"redhen/provision/testtier"
 )
 
-// TestPartitionTable_ReadableBySfdisk asks the tool that people would ask.
+// TestPartitionTable_ReadableBySfdisk checks the partition table with sfdisk, the tool that users
+// would check it with.
 func TestPartitionTable_ReadableBySfdisk(t *testing.T) {
 	sfdisk := testtier.RequireTool(t, "sfdisk")
 	f := newDiskFile(t, ImageSize)

@@ -106,7 +106,7 @@ func TestFindDataPartition_FallsBackToBackupGPT(t *testing.T) {
 	if err := WritePartitionTable(f, AMD64, ImageSize); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := f.WriteAt(make([]byte, 8), SectorSize+16); err != nil { // header checksum
+	if _, err := f.WriteAt(make([]byte, 8), SectorSize+16); err != nil { // corrupt the header checksum
 		t.Fatal(err)
 	}
 	if got, err := FindDataPartition(f); err != nil || got != PartitionExtent(DataPartition) {

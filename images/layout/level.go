@@ -2,7 +2,8 @@
 
 package layout
 
-// FormatLevel is the highest level of formats that this redhen reads and writes. A circle
-// keeps to the lowest of its boxes, until all of them have a higher one: then nobody
-// goes back.
+// FormatLevel is the highest format level that this release reads and writes. A format level is a
+// version of the stored and network formats. A circle uses the lowest level among its boxes until
+// all of them support a higher one. After the circle has raised its level, no box can go back to a
+// lower one.
 const FormatLevel = 3

@@ -2,5 +2,6 @@
 
 package layout
 
-// FormatLevel is that of a release to come, for tests of circles with two releases.
+// FormatLevel is the format level of a future release, for tests of circles that run two different
+// releases.
 const FormatLevel = 4

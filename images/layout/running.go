@@ -9,27 +9,30 @@ import (
 	"time"
 )
 
-// ReleaseInfo is what an image says of itself, in ReleaseInfoDir/ReleaseInfoFile.
+// ReleaseInfo describes the release that an image contains. It is stored as ReleaseInfoFile in
+// ReleaseInfoDir.
 type ReleaseInfo struct {
 	Board   Board  `json:"board"`
-	Release string `json:"release"` // for people
-	Number  uint64 `json:"number"`  // a later release has a larger one
-	Level   uint64 `json:"level"`   // see Level
+	Release string `json:"release"` // human-readable name
+	Number  uint64 `json:"number"`  // increases with each release
+	Level   uint64 `json:"level"`   // format level; see FormatLevel
 }
 
 // Names of the files in ReleaseInfoDir.
 const (
 	ReleaseInfoFile = "release.json"
-	TrustedKeysFile = "update.pub" // public keys in hex, one a line: whose updates are installed
+	TrustedKeysFile = "update.pub" // public keys that may sign updates, in hex, one per line
 )
 
-// MaxTrustedKeys bounds the keys in TrustedKeysFile.
+// MaxTrustedKeys is the maximum number of keys in TrustedKeysFile.
 const MaxTrustedKeys = 8
 
-// maxSmallFileSize bounds a file in ReleaseInfoDir, in bytes.
+// maxSmallFileSize is the maximum size in bytes of a file that ReadSmallFile reads, such as those
+// in ReleaseInfoDir.
 const maxSmallFileSize = 64 << 10
 
-// ReadReleaseInfo reads what the running image says of itself, from a file system rooted at /.
+// ReadReleaseInfo reads the release information of the running image from a file system rooted at
+// /.
 func ReadReleaseInfo(root fs.FS) (a ReleaseInfo, err error) {
 	b, err := ReadSmallFile(root, path.Join(ReleaseInfoDir[1:], ReleaseInfoFile))
 	if err != nil {
@@ -41,7 +44,8 @@ func ReadReleaseInfo(root fs.FS) (a ReleaseInfo, err error) {
 	return a, a.Board.Validate()
 }
 
-// ReadSmallFile reads one of the small files of an image.
+// ReadSmallFile reads one of the small metadata files of an image. It returns an error if the file
+// is larger than 64 KiB.
 func ReadSmallFile(root fs.FS, name string) ([]byte, error) {
 	st, err := fs.Stat(root, name)
 	if err != nil {
@@ -53,20 +57,21 @@ func ReadSmallFile(root fs.FS, name string) ([]byte, error) {
 	return fs.ReadFile(root, name)
 }
 
-// DefaultTrialTimeout is how long a slot on trial may take until it is healthy, when the
-// kernel's command line does not say otherwise.
+// DefaultTrialTimeout is how long a slot on trial may take to become healthy, unless the kernel
+// command line sets another timeout.
 const DefaultTrialTimeout = 5 * time.Minute
 
-// Parameters that tests shorten times with.
+// Kernel parameters that tests use to shorten timeouts.
 const (
 	trialTimeoutParameter = "redhen.patience="
 	promoteAfterParameter = "redhen.promote="
 )
 
-// TrialTimeoutArg is a parameter for the kernel's command line.
+// TrialTimeoutArg returns the kernel parameter that sets the trial timeout to d.
 func TrialTimeoutArg(d time.Duration) string { return trialTimeoutParameter + d.String() }
 
-// TrialTimeoutFromCmdline returns the patience that a kernel's command line asks for.
+// TrialTimeoutFromCmdline returns the trial timeout that a kernel command line sets, or
+// DefaultTrialTimeout if it sets none.
 func TrialTimeoutFromCmdline(cmdline string) time.Duration {
 	if d := durationParameter(cmdline, trialTimeoutParameter); d > 0 {
 		return d
@@ -74,16 +79,18 @@ func TrialTimeoutFromCmdline(cmdline string) time.Duration {
 	return DefaultTrialTimeout
 }
 
-// PromoteAfterArg is a parameter for the kernel's command line: after how much unbroken
-// contact two houses decide together.
+// PromoteAfterArg returns the kernel parameter that sets the promotion delay to d. The promotion
+// delay is how long two houses must be in uninterrupted contact before both become raft voters.
 func PromoteAfterArg(d time.Duration) string { return promoteAfterParameter + d.String() }
 
-// PromoteAfterFromCmdline returns what a kernel's command line asks for, zero when it does not say.
+// PromoteAfterFromCmdline returns the promotion delay that a kernel command line sets, or zero if
+// it sets none.
 func PromoteAfterFromCmdline(cmdline string) time.Duration {
 	return durationParameter(cmdline, promoteAfterParameter)
 }
 
-// durationParameter is the value of a parameter, zero when it is none or not above zero.
+// durationParameter returns the value of a kernel parameter as a duration. It returns zero if the
+// parameter is missing, invalid or not positive.
 func durationParameter(cmdline, name string) time.Duration {
 	v, ok := lookupParameter(cmdline, name)
 	if d, err := time.ParseDuration(v); ok && err == nil && d > 0 {
@@ -92,19 +99,19 @@ func durationParameter(cmdline, name string) time.Duration {
 	return 0
 }
 
-// DevicePaths are the names of a disk and its partitions.
+// DevicePaths holds the device path of a disk and derives the paths of its partitions.
 type DevicePaths struct {
-	Disk               string // "/dev/mmcblk0"
+	Disk               string // such as "/dev/mmcblk0"
 	partitionSeparator string
 }
 
-// Partition is the name of a partition.
+// Partition returns the device path of the partition with the given number.
 func (d DevicePaths) Partition(part int) string {
 	return fmt.Sprintf("%s%s%d", d.Disk, d.partitionSeparator, part)
 }
 
-// FindBootDisk returns the disk that holds the root of the running system; root is
-// rooted at /.
+// FindBootDisk returns the disk that holds the root file system of the running system. The file
+// system root must be rooted at /.
 func FindBootDisk(root fs.FS) (DevicePaths, error) {
 	var st syscall.Stat_t
 	if err := syscall.Stat("/", &st); err != nil {
@@ -119,7 +126,8 @@ func FindBootDisk(root fs.FS) (DevicePaths, error) {
 	return diskFromSysfsPath(sysfsPath)
 }
 
-// diskFromSysfsPath takes the place of a partition in sysfs apart.
+// diskFromSysfsPath returns the disk that a partition belongs to, given the partition's path in
+// sysfs.
 func diskFromSysfsPath(sysfsPath string) (DevicePaths, error) {
 	name := path.Base(path.Dir(sysfsPath))
 	if name == "block" || name == "." || name == "/" {

@@ -11,21 +11,22 @@ import (
 	"github.com/diskfs/go-diskfs/partition/gpt"
 )
 
-// diskGUID and the GUIDs of the partitions are fixed: the kernel's command line names
-// the first partition by its GUID. They begin with "redhen".
+// diskGUID is the GUID of every card. It and the partition GUIDs are fixed, because the kernel
+// command line refers to the first partition by its GUID. They all begin with "redhen" in ASCII.
 const diskGUID = "72656468-656E-4000-8000-000000000000"
 
-// DataPartitionLabel is what the partition table of a card or of a data disk calls the partition
-// that holds the data of a box.
+// DataPartitionLabel is the GPT name of the partition that holds a box's data, on a card or on a
+// data disk.
 const DataPartitionLabel = "redhen data"
 
-// PartitionGUID is the GUID of a partition.
+// PartitionGUID returns the fixed GUID of the partition with the given number.
 func PartitionGUID(part int) string { return fmt.Sprintf("72656468-656E-4000-8000-%012X", part) }
 
-// Extent is a stretch of a disk, in bytes.
+// Extent is a byte range of a disk.
 type Extent struct{ Start, Size int64 }
 
-// PartitionExtent returns where a partition is in an image. On a card the last one may be larger.
+// PartitionExtent returns the position and size of a partition in a disk image. On a card, the last
+// partition may be larger.
 func PartitionExtent(part int) Extent {
 	switch part {
 	case BootPartition:
@@ -38,13 +39,14 @@ func PartitionExtent(part int) Extent {
 	return Extent{DataStart, MinDataSize}
 }
 
-// Disk is a card, or an image of one. *os.File is one.
+// Disk is a writable card or disk image. *os.File implements it.
 type Disk interface {
 	backend.WritableFile
 }
 
-// WritePartitionTable writes the partition table of a disk of size bytes: a GPT, and before it
-// an MBR that names the first partition too, for the Raspberry Pis that know nothing else.
+// WritePartitionTable writes the partition table of a disk of size bytes. The table is a GPT
+// preceded by a hybrid MBR, which also lists the first partition for the Raspberry Pi models that
+// cannot read a GPT.
 func WritePartitionTable(d Disk, b Board, size int64) error {
 	if size < ImageSize {
 		return fmt.Errorf("partition table: %d bytes are too few, want %d", size, ImageSize)
@@ -79,13 +81,14 @@ func WritePartitionTable(d Disk, b Board, size int64) error {
 	return nil
 }
 
-// hybridMBR names the FAT for old boot ROMs, and the GPT for the kernel.
+// hybridMBR returns an MBR that lists the FAT partition for old boot ROMs and the GPT's protective
+// partition for the kernel.
 func hybridMBR() []byte {
 	b := make([]byte, SectorSize)
 	entry := func(at int, active, kind byte, start, size uint32) {
 		e := b[at : at+16]
 		e[0], e[4] = active, kind
-		copy(e[1:], []byte{0xfe, 0xff, 0xff}) // cylinders do not count
+		copy(e[1:], []byte{0xfe, 0xff, 0xff}) // CHS addresses are unused
 		copy(e[5:], []byte{0xfe, 0xff, 0xff})
 		binary.LittleEndian.PutUint32(e[8:], start)
 		binary.LittleEndian.PutUint32(e[12:], size)
@@ -96,10 +99,10 @@ func hybridMBR() []byte {
 	return b
 }
 
-// ErrNotRedhenCard says that a disk has no partition table of ours.
+// ErrNotRedhenCard is returned for a disk that does not have a redhen partition table.
 var ErrNotRedhenCard = errors.New("this is no redhen card")
 
-// FindDataPartition returns where the data partition of a disk is now.
+// FindDataPartition returns the current position and size of a disk's data partition.
 func FindDataPartition(d backend.File) (Extent, error) {
 	_, p, err := readDataPartition(d)
 	if err != nil {
@@ -108,20 +111,20 @@ func FindDataPartition(d backend.File) (Extent, error) {
 	return Extent{int64(p.Start) * SectorSize, int64(p.Size)}, nil
 }
 
-// GrowDataPartition has the data partition reach to the end of a disk of size bytes, and returns
-// where it is. It changes nothing when less than a MiB would be gained. A cut leaves
-// the old table or the new one.
+// GrowDataPartition extends the data partition to the end of a disk of size bytes and returns the
+// partition's extent. It changes nothing if it would gain less than 1 MiB. A power cut leaves
+// either the old or the new partition table.
 func GrowDataPartition(d Disk, size int64) (x Extent, grown bool, err error) {
 	t, p, err := readDataPartition(d)
 	if err != nil {
 		return Extent{}, false, err
 	}
-	last := uint64(size/SectorSize) - 34 // the spare table follows
+	last := uint64(size/SectorSize) - 34 // leave space for the backup GPT
 	if p.End+mib/SectorSize <= last {
 		t.Resize(uint64(size))
 		p.End = last
 		p.Size = (p.End - p.Start + 1) * SectorSize
-		t.ProtectiveMBR = false // ours stays
+		t.ProtectiveMBR = false // keep the hybrid MBR
 		if err := t.Write(d, size); err != nil {
 			return Extent{}, false, fmt.Errorf("grow data partition: %w", err)
 		}
@@ -130,6 +133,7 @@ func GrowDataPartition(d Disk, size int64) (x Extent, grown bool, err error) {
 	return Extent{int64(p.Start) * SectorSize, int64(p.Size)}, grown, nil
 }
 
+// readDataPartition reads the GPT of d and returns it together with its data partition.
 func readDataPartition(d backend.File) (*gpt.Table, *gpt.Partition, error) {
 	t, err := gpt.Read(d, SectorSize, SectorSize)
 	if err != nil {
@@ -143,5 +147,5 @@ func readDataPartition(d backend.File) (*gpt.Table, *gpt.Partition, error) {
 	return nil, nil, ErrNotRedhenCard
 }
 
-// DiskfsStorage gives an open file or device to go-diskfs.
+// DiskfsStorage wraps an open file or device for use with go-diskfs.
 func DiskfsStorage(f *os.File) backend.Storage { return file.New(f, false) }

@@ -1,6 +1,7 @@
 //go:build pins
 
-// Package pins keeps all that goes into an image in go.mod and go.sum. It is never built.
+// Package pins imports everything that goes into an image, so that go.mod and go.sum pin its
+// versions. The package is never built.
 package pins
 
 import (

@@ -15,7 +15,8 @@ import (
 	"redhen/images/layout"
 )
 
-// bareGokrazyConfig is a gokrazy of the same pins with nothing on it but gokrazy's own pages.
+// bareGokrazyConfig configures a gokrazy image with the same pinned versions as redhen's, which
+// serves only gokrazy's own pages.
 const bareGokrazyConfig = `{
 	"Hostname": "bare",
 	"Update": {"HTTPPassword": "hens"},
@@ -27,13 +28,15 @@ const bareGokrazyConfig = `{
 	"KernelExtraArgs": ["rootdelay=0", "rootwait"]
 }`
 
-// maxBootTimeRatio is how much longer than a bare gokrazy our image may take to its first
-// page. The goal is 1.3; a computer that is busy with other things measures badly.
+// maxBootTimeRatio is the limit on the ratio between the boot times of redhen's image and of a bare
+// gokrazy, measured to the first page. The goal is 1.3. The limit is higher because measurements on
+// a busy host are imprecise.
 const maxBootTimeRatio = 1.5
 
-// TestBootTime_ComparedToBareGokrazy starts our image and a bare gokrazy in turns, each with its boot
-// loader, and compares the time to the first page. Ours makes its data partition at the
-// first start, so its card has been started before, as the bare one has nothing to make.
+// TestBootTime_ComparedToBareGokrazy boots redhen's image and a bare gokrazy alternately, each
+// through its boot loader, and compares the time to the first page. Redhen's card is booted once
+// beforehand, because its first boot creates the data partition and the bare image has no such
+// step.
 func TestBootTime_ComparedToBareGokrazy(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	bare := Config{Board: layout.AMD64, Disk: filepath.Join(t.TempDir(), "bare"), Dir: t.TempDir()}
@@ -57,7 +60,7 @@ func TestBootTime_ComparedToBareGokrazy(t *testing.T) {
 	}
 }
 
-// buildBareImage has gok bake the bare image.
+// buildBareImage builds the bare gokrazy image with gok.
 func buildBareImage(t *testing.T, out string) {
 	t.Helper()
 	parent := t.TempDir()
@@ -83,8 +86,8 @@ func buildBareImage(t *testing.T, out string) {
 	}
 }
 
-// timeToFirstResponse starts a machine, and returns how long it took until it answered anything
-// at all over HTTP. It is off again then.
+// timeToFirstResponse starts a machine and returns how long it took to send any HTTP response. The
+// machine is switched off on return.
 func timeToFirstResponse(t *testing.T, c Config) time.Duration {
 	t.Helper()
 	begin := time.Now()

@@ -16,11 +16,13 @@ import (
 	"redhen/images/layout"
 )
 
-// TestDataDisk_MigrationAndAdoption plugs a USB disk into a box and has it move there. The power
-// is cut while it moves, and it has all. Then the board dies. In another one, with a second card
-// in a reader, the card says that the disk is missing, and is the box again when that comes. A
-// fresh card goes on with the one of two old ones that is chosen; so does that of a Raspberry Pi
-// with the disk of the PC.
+// TestDataDisk_MigrationAndAdoption plugs a USB disk into a box and migrates the box's data to it.
+// The power is cut during the migration, and no file is lost.
+//
+// The board then fails, and its card is moved to another board that has a second card in a reader.
+// The box reports that the data disk is missing, and resumes when the disk is plugged in. Next, a
+// fresh card adopts the one of two old disks that the user chooses. Finally, a fresh Raspberry Pi
+// card adopts the PC's data disk.
 func TestDataDisk_MigrationAndAdoption(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	requireEmulator(t, layout.ARM64)
@@ -67,7 +69,7 @@ func TestDataDisk_MigrationAndAdoption(t *testing.T) {
 	m.CutPower()
 
 	c.AlternateHardware, c.ExtraArgs = true, append(usbArgs("", oldCard), unsetClockArgs...)
-	c.DirectBoot, c.ExtraCmdline = true, "rootdelay=5" // the reader is known by then
+	c.DirectBoot, c.ExtraCmdline = true, "rootdelay=5" // gives the kernel time to detect the reader
 	m = startMachine(t, c)
 	waitUntil(t, m, "it says that the disk is not there", func() bool {
 		page, isRunning := m.GetPage(t.Context(), "/login")
@@ -109,7 +111,8 @@ func TestDataDisk_MigrationAndAdoption(t *testing.T) {
 	checkFile(t, m, "on the disk.txt", "kept on the disk")
 }
 
-// usbArgs are QEMU's arguments for USB ports with a disk, and a card in a reader; empty: without.
+// usbArgs returns the QEMU arguments for a USB controller with the disk ssd and with card in a card
+// reader. An empty path omits that device.
 func usbArgs(ssd, card string) []string {
 	args := []string{"-device", "qemu-xhci"}
 	if ssd != "" {
@@ -134,7 +137,8 @@ func runMonitorCommands(t *testing.T, m *Machine, commands ...string) {
 	}
 }
 
-// snapshotCard is the card of a machine as it would be if the board died now.
+// snapshotCard returns a copy of the machine's card as it would be if the board failed at this
+// moment.
 func snapshotCard(t *testing.T, m *Machine) string {
 	t.Helper()
 	runMonitorCommands(t, m, "stop")
@@ -146,7 +150,8 @@ func snapshotCard(t *testing.T, m *Machine) string {
 	return to
 }
 
-// findOfferedDisk returns the disk of this size among the n that a fresh box offers to go on with.
+// findOfferedDisk checks that a fresh box offers to adopt n disks, and returns the device of the
+// one with the given size.
 func findOfferedDisk(t *testing.T, m *Machine, n int, size string) (device string) {
 	t.Helper()
 	page := newUser(t, m, "", "").openPage("/found")
@@ -157,7 +162,8 @@ func findOfferedDisk(t *testing.T, m *Machine, n int, size string) (device strin
 	return button[1]
 }
 
-// adoptDisk has a fresh box be the one whose data a disk has, as a person does in a browser.
+// adoptDisk has a fresh box adopt the data on a disk and so become the box that wrote it. It
+// submits the form as a browser does.
 func adoptDisk(t *testing.T, m *Machine, device string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, m.URL()+"/found", strings.NewReader(url.Values{"disk": {device}}.Encode()))
@@ -176,7 +182,8 @@ func adoptDisk(t *testing.T, m *Machine, device string) {
 	}
 }
 
-// expectRejected sends a request of the keeper's door that is refused with these words.
+// expectRejected posts a request to the keeper's API and checks that it is rejected with a message
+// that contains wantText.
 func (p *testUser) expectRejected(path string, in any, wantText string) {
 	p.t.Helper()
 	if text, code := p.sendAPIRequest(http.MethodPost, path, in); code/100 != 4 || !strings.Contains(text, wantText) {

@@ -16,8 +16,9 @@ import (
 	"redhen/images/layout"
 )
 
-// TestEthernet_AnyPortWorks starts a PC with two ports that was shut down years ago. Its cable comes late,
-// into the second port, and moves to the first; then both have one, and one goes.
+// TestEthernet_AnyPortWorks boots a PC with two Ethernet ports that was last shut down years ago.
+// The cable is plugged into the second port after boot and then moved to the first. Then both ports
+// get a cable, and one cable is removed again.
 func TestEthernet_AnyPortWorks(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	t.Parallel()
@@ -47,7 +48,8 @@ func TestEthernet_AnyPortWorks(t *testing.T) {
 	waitForPage(t, second, "/", "Hello")
 }
 
-// newSecondNetwork is a second network in QEMU's words, named other; pages returns a machine as it is reached there.
+// newSecondNetwork returns the QEMU -netdev value for a second network, named "other". The function
+// viaNetwork returns a handle that reaches a machine through that network.
 func newSecondNetwork(t *testing.T) (netdev string, viaNetwork func(*Machine) *Machine) {
 	t.Helper()
 	port, err := freePort()
@@ -58,7 +60,8 @@ func newSecondNetwork(t *testing.T) (netdev string, viaNetwork func(*Machine) *M
 		func(m *Machine) *Machine { return &Machine{Config: m.Config, httpPort: port, exited: m.exited} }
 }
 
-// mustRunMonitorCommands gives commands to a machine's monitor.
+// mustRunMonitorCommands sends commands to the machine's QEMU monitor and fails the test on an
+// error.
 func mustRunMonitorCommands(t *testing.T, m *Machine, commands ...string) {
 	t.Helper()
 	for _, c := range commands {
@@ -68,7 +71,8 @@ func mustRunMonitorCommands(t *testing.T, m *Machine, commands ...string) {
 	}
 }
 
-// writeShutdownTime gives a fresh card a data partition with the note that gokrazy's ntp leaves when it is ended.
+// writeShutdownTime gives a fresh card a data partition with the file in which gokrazy's ntp saves
+// the time when it is terminated.
 func writeShutdownTime(t *testing.T, disk, when string) {
 	t.Helper()
 	data, x := t.TempDir(), layout.PartitionExtent(layout.DataPartition)
@@ -82,7 +86,7 @@ func writeShutdownTime(t *testing.T, disk, when string) {
 	}
 }
 
-// checkClock checks that a machine goes by its clock chip, which shows the time of this computer.
+// checkClock checks that a machine uses its real-time clock, which shows the host's time.
 func checkClock(t *testing.T, m *Machine) {
 	t.Helper()
 	resp, err := (&http.Client{Timeout: defaultTimeout}).Get(m.URL() + "/healthz")

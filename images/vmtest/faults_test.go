@@ -20,9 +20,10 @@ import (
 	"redhen/images/layout"
 )
 
-// TestBoot_GarbageSettingsFiles starts a fresh box whose settings are garbage in every format
-// that it knows: it says so on its page. It may be a gift, so nobody can claim it until its own file is
-// corrected; the others are no obstacle.
+// TestBoot_GarbageSettingsFiles boots a fresh box whose settings files contain garbage in every
+// supported format. The box reports that on its page. Because the card may be a gift, nobody can
+// claim the box until redhen's own settings file is corrected. The other files do not block the
+// claim.
 func TestBoot_GarbageSettingsFiles(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	t.Parallel()
@@ -44,9 +45,9 @@ func TestBoot_GarbageSettingsFiles(t *testing.T) {
 	putFile(t, m, "kept.txt", "kept by a box with a bad card")
 }
 
-// TestBoot_CorruptFAT starts a box whose FAT broke after its kernel was read: it keeps what
-// it has, and says what does not work. A card whose kernel cannot be read starts nothing,
-// and there is nobody to say so.
+// TestBoot_CorruptFAT boots a box whose FAT partition was corrupted after its kernel had been read.
+// The box keeps its files and reports what does not work. A card whose kernel is unreadable is not
+// tested, because it boots nothing that could report the problem.
 func TestBoot_CorruptFAT(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	t.Parallel()
@@ -67,8 +68,8 @@ func TestBoot_CorruptFAT(t *testing.T) {
 	waitForFault(t, m, "The part of the card that holds settings cannot be read")
 }
 
-// TestBoot_WriteProtectedCard starts a box from a card that cannot be written to: it says so once, on
-// its screen too, and waits; and nothing was done to the card.
+// TestBoot_WriteProtectedCard boots a box from a write-protected card. The box reports the problem
+// once, on its screen too, and waits without rebooting. The card is left unchanged.
 func TestBoot_WriteProtectedCard(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	t.Parallel()
@@ -89,7 +90,7 @@ func TestBoot_WriteProtectedCard(t *testing.T) {
 	waitForPage(t, startMachine(t, c), "/", "Hello")
 }
 
-// screenShows reports whether this and nothing else is on a machine's screen.
+// screenShows reports whether the machine's screen shows exactly the given content.
 func screenShows(t *testing.T, m *Machine, what panel.ScreenContent) bool {
 	t.Helper()
 	picture, err := m.Screenshot()
@@ -98,7 +99,7 @@ func screenShows(t *testing.T, m *Machine, what panel.ScreenContent) bool {
 	}
 	got, err := png.Decode(bytes.NewReader(picture))
 	if err != nil {
-		return false // it was being drawn
+		return false // the screen was being redrawn
 	}
 	p, err := panel.NewPainter()
 	if err != nil {
@@ -119,8 +120,9 @@ func screenShows(t *testing.T, m *Machine, what panel.ScreenContent) bool {
 	return true
 }
 
-// TestFullDisk_RejectsWritesAndSurvivesPowerCut fills the data partition until nothing is taken any more. The refusal is
-// a sentence; after a power cut the box starts, has all, and says that it is full.
+// TestFullDisk_RejectsWritesAndSurvivesPowerCut fills the data partition until writes are rejected
+// with a readable message. After a power cut the box boots, still has all files, and reports that
+// it is full.
 func TestFullDisk_RejectsWritesAndSurvivesPowerCut(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	t.Parallel()
@@ -151,13 +153,14 @@ func TestFullDisk_RejectsWritesAndSurvivesPowerCut(t *testing.T) {
 	waitForFault(t, m, "is full")
 }
 
-// largeFileContent is 4 MiB that no other file has.
+// largeFileContent returns 4 MiB of content that is unique to test file i.
 func largeFileContent(i int) string {
 	return strings.Repeat(testFileName(i), 1+4<<20/len(testFileName(i)))
 }
 
-// TestBoot_WithoutNetwork starts a fresh box without a cable and with a clock that is years
-// behind. When the cable is in, it is there like any other: nothing gave up meanwhile.
+// TestBoot_WithoutNetwork boots a fresh box without a network cable and with a clock that is years
+// behind. Once the cable is plugged in, the box works normally, which shows that no component gave
+// up in the meantime.
 func TestBoot_WithoutNetwork(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	t.Parallel()
@@ -192,7 +195,7 @@ func TestBoot_WithoutNetwork(t *testing.T) {
 	waitForFault(t, m, "which cannot be")
 }
 
-// waitForFault waits until the status of Anna's box has a fault with these words.
+// waitForFault waits until the status of Anna's box lists a fault that contains wantText.
 func waitForFault(t *testing.T, m *Machine, wantText string) {
 	t.Helper()
 	anna := newUser(t, m, "anna", testPassword)

@@ -17,10 +17,10 @@ import (
 	"redhen/provision/seed"
 )
 
-// TestFlash_CardBootsWithSettings writes a card with the command that people use, and starts from
-// it: its names are on the page, the code on its screen leads there, and its secrets are
-// off the card. Nobody is known to see that screen, so whoever is at home claims the box
-// without what stands there.
+// TestFlash_CardBootsWithSettings writes a card with "redhen flash" and boots from it. The
+// configured names appear on the web page, the QR code on the screen leads to that page, and the
+// secrets are erased from the card. The box cannot tell whether anybody sees its screen, so anyone
+// on the home network can claim it without entering what the screen shows.
 func TestFlash_CardBootsWithSettings(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	t.Parallel()
@@ -51,7 +51,7 @@ func TestFlash_CardBootsWithSettings(t *testing.T) {
 			t.Fatal(err)
 		}
 		decoded, err := qr.Decode(bytes.NewReader(picture))
-		return err == nil && decoded == "http://10.0.2.15/" // where QEMU's router has it
+		return err == nil && decoded == "http://10.0.2.15/" // the address that QEMU's router assigns
 	})
 	claimBox(t, m)
 	m.CutPower()
@@ -60,7 +60,8 @@ func TestFlash_CardBootsWithSettings(t *testing.T) {
 	}
 }
 
-// bootPartitionContains reports whether a text stands anywhere on the FAT of a card.
+// bootPartitionContains reports whether text occurs anywhere in the raw bytes of the card's boot
+// partition.
 func bootPartitionContains(t *testing.T, disk, text string) bool {
 	t.Helper()
 	f, err := os.Open(disk)
@@ -76,7 +77,7 @@ func bootPartitionContains(t *testing.T, disk, text string) bool {
 	return bytes.Contains(b, []byte(text))
 }
 
-// readCardSettings reads the settings on a card.
+// readCardSettings parses the settings file on a card.
 func readCardSettings(t *testing.T, disk string) seed.Seed {
 	t.Helper()
 	f, err := os.Open(disk)

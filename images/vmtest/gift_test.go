@@ -26,17 +26,19 @@ import (
 	"redhen/provision/ticket"
 )
 
-// unsetClockArgs are QEMU's arguments for a PC whose clock stands before every release, as that of a
-// Raspberry Pi does: the box goes on from the time of its release, in 2001.
+// unsetClockArgs holds the QEMU arguments for a PC whose clock is earlier than every release, as a
+// Raspberry Pi's is at boot. The box then starts from the build time of its test release, which is
+// in 2001.
 var unsetClockArgs = []string{"-rtc", "base=1999-12-31T23:00:00"}
 
-// hostCircleUser is a house of two that run on this computer.
+// hostCircleUser is a user at one of the two boxes of a circle that runs on the host.
 type hostCircleUser struct {
 	*testUser
-	p2pAddr string // where its box is for other boxes
+	p2pAddr string // address at which other boxes reach the user's box
 }
 
-// startHostCircle begins a circle of two houses on this computer, by the program of the image.
+// startHostCircle starts a circle of two houses on the host, using the redhen executable from the
+// image.
 func startHostCircle(t *testing.T) hostCircleUser {
 	t.Helper()
 	dir := t.TempDir()
@@ -50,13 +52,13 @@ func startHostCircle(t *testing.T) hostCircleUser {
 	}
 	t.Cleanup(func() {
 		demo.Process.Signal(os.Interrupt)
-		demo.Wait() // however it ends
+		demo.Wait() // the exit status does not matter
 	})
 	lines, output := bufio.NewScanner(out), ""
 	for lines.Scan() && lines.Text() != "Ctrl-C ends all." {
 		output += lines.Text() + "\n"
 	}
-	go io.Copy(io.Discard, out) // ends with the demo
+	go io.Copy(io.Discard, out) // exits when the demo does
 	var plan struct {
 		HTTP []string
 		P2P  []int
@@ -76,7 +78,8 @@ func startHostCircle(t *testing.T) hostCircleUser {
 	return hostCircleUser{anna.logIn(), net.JoinHostPort("127.0.0.1", fmt.Sprint(plan.P2P[0]))}
 }
 
-// createGift makes a gift on the page. It returns the file for its card, and the code on the paper.
+// createGift creates a gift on the web page. It returns the settings file for the gift's SD card,
+// and the code on its printed card.
 func (p *testUser) createGift(house, to string) (settings []byte, code string) {
 	p.t.Helper()
 	page := p.submitForm("/invite/gift", url.Values{"invitee": {to}, "house": {house}, "waived": {"yes"}})
@@ -87,13 +90,13 @@ func (p *testUser) createGift(house, to string) (settings []byte, code string) {
 	return []byte(p.openPage(at + "redhen.toml")), parseGiftCode(p.openPage(at + "card"))
 }
 
-// parseGiftCode is the code on the paper of a gift.
+// parseGiftCode extracts the code from the page of a gift's printed card.
 func parseGiftCode(paper string) string {
 	return regexp.MustCompile(`\b[A-Z0-9]{4}-[A-Z0-9]{4}\b`).FindString(visibleText(paper))
 }
 
-// writeGiftSettings puts the settings of a gift onto a card with the image. From the machine the giver's
-// box is in reach by one more way than the settings name.
+// writeGiftSettings writes a gift's settings onto a card that holds the image. It adds
+// peerGuestAddr to the settings as one more address of the giver's box.
 func writeGiftSettings(t *testing.T, disk string, settings []byte) {
 	t.Helper()
 	s, problems := seed.ParseRedhenTOML(settings)
@@ -105,7 +108,7 @@ func writeGiftSettings(t *testing.T, disk string, settings []byte) {
 	editBootPartition(t, disk, func(f *card.FATPartition) error { return f.WriteFile(layout.SettingsFile, seed.EncodeTOML(s)) })
 }
 
-// claimGift makes a person the keeper of a gift at this house.
+// claimGift enters the code of the gift for the named house, which makes the user its keeper.
 func (p *testUser) claimGift(house, code string) {
 	p.t.Helper()
 	waitForPage(p.t, p.machine, "/receive", house)
@@ -115,14 +118,15 @@ func (p *testUser) claimGift(house, code string) {
 		if err == nil {
 			return
 		}
-		// On a slow machine the link to the friends may fall while it learns all that they have.
+		// On a slow machine the connection to the other boxes may drop while the new box catches up
+		// with them.
 		if time.Now().After(deadline) || !strings.Contains(page, "Try again when another house is back") {
 			p.t.Fatalf("%s takes the gift: %v\n%.2000s", p.login, err, visibleText(page))
 		}
 	}
 }
 
-// davRequest sends a request about one of the person's files.
+// davRequest sends a WebDAV request for one of the user's files and returns the response body.
 func (p *testUser) davRequest(method, name string, body []byte) []byte {
 	p.t.Helper()
 	req, err := http.NewRequestWithContext(p.t.Context(), method, p.machine.URL()+"/dav/"+p.login+"/"+name, bytes.NewReader(body))
@@ -142,7 +146,7 @@ func (p *testUser) davRequest(method, name string, body []byte) []byte {
 	return got
 }
 
-// reportedTime is what the box says that the time is.
+// reportedTime returns the box's current time, taken from the Date header of a response.
 func (m *Machine) reportedTime(t *testing.T) time.Time {
 	t.Helper()
 	resp, err := http.Get(m.URL() + "/healthz")
@@ -157,7 +161,7 @@ func (m *Machine) reportedTime(t *testing.T) time.Time {
 	return at
 }
 
-// waitForClockSync waits until the friends have set the clock of a box.
+// waitForClockSync waits until the box has set its clock from the clocks of the other boxes.
 func waitForClockSync(t *testing.T, m *Machine) {
 	t.Helper()
 	if !strings.Contains(m.ConsoleOutput(), "it shows the last known time, 2001-09-09") {

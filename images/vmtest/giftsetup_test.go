@@ -21,9 +21,10 @@ import (
 	"redhen/images/layout"
 )
 
-// TestGift_NeedsOnlyToBePluggedIn: Anna, whose box is one of two, makes a gift on its page, and has
-// the box write it onto a stick. Clara plugs that in, and takes it over in a browser with what
-// stands on the paper. That box was never told the time.
+// TestGift_NeedsOnlyToBePluggedIn checks that a gift needs no setup beyond being plugged in. Anna,
+// whose box is one of two, creates a gift on its web page and has the box write it onto a USB
+// stick. Clara boots from the stick and claims the box in a browser with the code from the printed
+// card. The clock of her box was never set.
 func TestGift_NeedsOnlyToBePluggedIn(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	houses := newHouses(t, 3)
@@ -37,7 +38,7 @@ func TestGift_NeedsOnlyToBePluggedIn(t *testing.T) {
 
 	code := anna.writeGiftToStick("Hill Farm", "clara")
 	runMonitorCommands(t, mill, "device_del reader")
-	// By the boot loader and the command line that the box wrote.
+	// Boot through the boot loader, with the command line that the giver's box wrote.
 	hill := startMachine(t, Config{Board: layout.AMD64, Disk: stick, Dir: t.TempDir(), House: houses[2], MemoryMiB: 512, ExtraArgs: unsetClockArgs})
 	waitForPage(t, hill, "/receive", "Hill Farm")
 	waitForClockSync(t, hill)
@@ -47,11 +48,11 @@ func TestGift_NeedsOnlyToBePluggedIn(t *testing.T) {
 	}
 }
 
-// TestGift_JoinsWhenCableArrivesLate: a gift that is switched on ten minutes before it gets its cable, and was
-// never told the time, joins by itself then.
+// TestGift_JoinsWhenCableArrivesLate switches on a gift whose clock was never set, and plugs in its
+// network cable ten minutes later. The gift then joins the circle by itself.
 func TestGift_JoinsWhenCableArrivesLate(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
-	t.Parallel() // it sleeps most of the time
+	t.Parallel() // this test sleeps most of the time
 	anna := startHostCircle(t)
 	settings, code := anna.createGift("The Weir", "dora")
 	disk := newFlashedCard(t)
@@ -71,7 +72,8 @@ func TestGift_JoinsWhenCableArrivesLate(t *testing.T) {
 	dora.davRequest(http.MethodPut, "hens.txt", []byte("what the hens said"))
 }
 
-// addPeerProcess has a box join from another house: a program there, without a machine.
+// addPeerProcess has a box in the house h join the user's circle. That box is a plain process
+// instead of a virtual machine.
 func (p *testUser) addPeerProcess(h *House) {
 	p.t.Helper()
 	program, dir := filepath.Join(rootTreePath(p.t, layout.AMD64), "user/redhen"), p.t.TempDir()
@@ -84,7 +86,7 @@ func (p *testUser) addPeerProcess(h *House) {
 		p.t.Fatal(err)
 	}
 	p.t.Cleanup(func() {
-		in.Close() // it ends with its input
+		in.Close() // the process exits when its input is closed
 		box.Wait()
 	})
 	join := h.Command(p.t.Context(), program, "join", p.createInvite(), "--state", dir, "--house", "Oak Street", "--box", "oak", "--keeper", "ben")
@@ -103,7 +105,8 @@ func (p *testUser) addPeerProcess(h *House) {
 	p.waitForStatus("safe in two houses", stepTimeout, safeInHouses(2))
 }
 
-// writeGiftToStick makes a gift on the page, has the box write the stick in it, and returns the code on the paper.
+// writeGiftToStick creates a gift on the web page and has the box write it onto the USB stick that
+// is plugged in. It returns the code on the printed card.
 func (p *testUser) writeGiftToStick(house, to string) (code string) {
 	p.t.Helper()
 	page := p.submitForm("/invite/gift", url.Values{"invitee": {to}, "house": {house}, "waived": {"yes"}})
@@ -124,7 +127,8 @@ func (p *testUser) writeGiftToStick(house, to string) (code string) {
 	return code
 }
 
-// claimGiftInBrowser takes the gift over at redhen.local, and uploads a first photo, which it returns.
+// claimGiftInBrowser claims the gift at redhen.local in a real browser and uploads a first photo,
+// which it returns.
 func (p *testUser) claimGiftInBrowser(code string) (photo []byte) {
 	p.t.Helper()
 	home, err := url.Parse(p.machine.URL())
@@ -140,7 +144,8 @@ func (p *testUser) claimGiftInBrowser(code string) (photo []byte) {
 		p.t.Fatal(err)
 	}
 	const goIn, files = `main a.button[href*="/arrive/"]`, `nav a[href="/files"]`
-	// No multicast leaves QEMU's network: that the box answers to its names is shown in cmd/redhen/e2e/homenet.
+	// Multicast does not leave QEMU's network, so the name is mapped here. The tests in
+	// cmd/redhen/e2e/homenet check that the box answers to its names.
 	ctx := startBrowser(p.t, chromedp.Flag("host-resolver-rules", "MAP *.local "+home.Host))
 	if err := chromedp.Do(ctx); err != nil {
 		p.t.Fatal(err)
@@ -160,7 +165,7 @@ func (p *testUser) claimGiftInBrowser(code string) (photo []byte) {
 			chromedp.SetUploadFiles("form.upload input[type=file]", []string{file}, chromedp.NodeReady),
 		}},
 	} {
-		stepCtx, cancel := context.WithTimeout(ctx, 2*time.Minute) // the browser outlives it, and tells what it shows
+		stepCtx, cancel := context.WithTimeout(ctx, 2*time.Minute) // the browser outlives this context, to report what it shows
 		defer cancel()
 		if err := chromedp.Do(stepCtx, step.do...); err != nil {
 			text, _ := chromedp.Run(ctx, chromedp.Evaluate[string]("location.href+' '+document.body.innerText"))

@@ -12,8 +12,9 @@ import (
 	"redhen/images/layout"
 )
 
-// TestWatchdog_RestartsHungRedhenThenReboots has a redhen hang that no update is about: it is started again, and the
-// box when that does not help; the next one knows why.
+// TestWatchdog_RestartsHungRedhenThenReboots makes redhen hang outside of any update. Init restarts
+// redhen, and reboots the box when that does not help. The next redhen can read that there was a
+// hang.
 func TestWatchdog_RestartsHungRedhenThenReboots(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	t.Parallel()

@@ -13,10 +13,10 @@ import (
 	"redhen/images/layout"
 )
 
-// stepTimeout is how long a step of the day may take on a computer with much else to do.
+// stepTimeout is how long one step of a scenario may take on a busy host.
 const stepTimeout = 10 * time.Minute
 
-// newFlashedCard is a card with the image.
+// newFlashedCard returns the path of a new card that holds the PC image.
 func newFlashedCard(t *testing.T) string {
 	t.Helper()
 	disk := filepath.Join(t.TempDir(), "card")
@@ -26,7 +26,7 @@ func newFlashedCard(t *testing.T) string {
 	return disk
 }
 
-// editBootPartition changes the FAT of a card.
+// editBootPartition opens the FAT boot partition of a card and calls change to modify it.
 func editBootPartition(t *testing.T, disk string, change func(*card.FATPartition) error) {
 	t.Helper()
 	f, err := os.OpenFile(disk, os.O_RDWR, 0)
@@ -43,7 +43,7 @@ func editBootPartition(t *testing.T, disk string, change func(*card.FATPartition
 	}
 }
 
-// waitUntil waits for something of a machine, patiently.
+// waitUntil waits until cond returns true. It fails the test after twice defaultTimeout.
 func waitUntil(t *testing.T, m *Machine, what string, cond func() bool) {
 	t.Helper()
 	begin := time.Now()

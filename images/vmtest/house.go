@@ -15,16 +15,16 @@ import (
 	"syscall"
 )
 
-// Internet is a handful of houses that have nothing in common but the internet. It needs
-// root, for network namespaces.
+// Internet is a simulated internet that connects a few houses, which share nothing else. It uses
+// network namespaces and therefore requires root.
 type Internet struct {
 	namespace  string
 	houseCount int
-	namespaces []string // namespaces
+	namespaces []string // network namespaces that Close must delete
 }
 
-// NewInternet makes the internet, without any house on it. Close removes it, also when
-// NewInternet failed: then the error says what this computer lacks.
+// NewInternet creates a simulated internet without any houses. The caller must call Close even if
+// NewInternet fails. In that case the error says what the host lacks.
 func NewInternet() (*Internet, error) {
 	t := &Internet{namespace: fmt.Sprintf("rhvm%d", os.Getpid()%100000)}
 	return t, t.runCommands(
@@ -34,14 +34,15 @@ func NewInternet() (*Internet, error) {
 	)
 }
 
-// Close removes the houses. Their machines must be off.
+// Close deletes all network namespaces. The machines in the houses must be switched off first.
 func (t *Internet) Close() {
 	for _, ns := range t.namespaces {
-		exec.Command("ip", "netns", "del", ns).Run() // what is left says so to the next run
+		exec.Command("ip", "netns", "del", ns).Run() // the next run reports any leftover namespace
 	}
 }
 
-// runCommands runs commands until one fails; @ stands for the name of the town.
+// runCommands runs commands until one fails. An @ in a command stands for the name of the
+// internet's namespace.
 func (t *Internet) runCommands(commands ...string) error {
 	for _, c := range commands {
 		args := strings.Fields(strings.ReplaceAll(c, "@", t.namespace))
@@ -55,9 +56,9 @@ func (t *Internet) runCommands(commands ...string) error {
 	return nil
 }
 
-// House is one house: a network of its own, whose router is QEMU's NAT and lets nothing
-// in but what is for the port of its box. Box and router have one public address, so
-// that the box knows where it is; its pages are seen from inside of the house alone.
+// House is the private network of one house. Its router is QEMU's NAT, which lets in only traffic
+// for the box's peer-to-peer port. The box and the router share one public address, so that the box
+// knows where it can be reached. The box's web pages are reachable only from inside the house.
 type House struct {
 	PublicAddr  netip.Addr
 	namespace   string
@@ -66,11 +67,11 @@ type House struct {
 }
 
 const (
-	p2pPort     = 4717           // that boxes use among themselves
-	lanHTTPAddr = "192.168.77.1" // from where people in a house look at its pages
+	p2pPort     = 4717           // port that boxes use among themselves
+	lanHTTPAddr = "192.168.77.1" // address of the box's web pages inside the house
 )
 
-// AddHouse builds one.
+// AddHouse creates a house and connects it to the internet.
 func (t *Internet) AddHouse() (*House, error) {
 	t.houseCount++
 	h := &House{namespace: fmt.Sprintf("%sh%d", t.namespace, t.houseCount), PublicAddr: netip.AddrFrom4([4]byte{8, 1, byte(t.houseCount), 15})}
@@ -86,7 +87,7 @@ func (t *Internet) AddHouse() (*House, error) {
 	)
 }
 
-// Close ends what passes people on to the pages of the house.
+// Close stops the proxies that forward to the web pages in the house.
 func (h *House) Close() {
 	for _, c := range h.listeners {
 		c.Close()
@@ -94,15 +95,15 @@ func (h *House) Close() {
 	h.acceptLoops.Wait()
 }
 
-// netdevArg are QEMU's arguments for a machine in the house.
+// netdevArg returns the value of QEMU's -netdev option for a machine in the house.
 func (h *House) netdevArg() string {
 	b := h.PublicAddr.As4()
 	return fmt.Sprintf("user,id=net,net=%d.%d.%d.0/24,ipv6=off,hostfwd=tcp:%s:80-:80,hostfwd=tcp:%s:%d-:%d,hostfwd=udp:%s:%d-:%d",
 		b[0], b[1], b[2], lanHTTPAddr, h.PublicAddr, p2pPort, p2pPort, h.PublicAddr, p2pPort, p2pPort)
 }
 
-// startHTTPProxy passes the pages of the machine in the house on to an address of this
-// computer, and returns that; it ends with the house.
+// startHTTPProxy starts a TCP proxy from the host's loopback address to the web pages of the
+// machine in the house, and returns the proxy's port. The proxy runs until the house is closed.
 func (h *House) startHTTPProxy() (int, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -115,7 +116,7 @@ func (h *House) startHTTPProxy() (int, error) {
 			if err != nil {
 				return
 			}
-			go h.proxyConn(c) // ends with either side
+			go h.proxyConn(c) // exits when either side closes
 		}
 	})
 	return l.Addr().(*net.TCPAddr).Port, nil
@@ -135,7 +136,7 @@ func (h *House) proxyConn(client net.Conn) {
 	io.Copy(client, box)
 }
 
-// runInNamespace runs fn in a network namespace; what it opens stays there.
+// runInNamespace runs fn in the network namespace ns. Sockets that fn opens stay in that namespace.
 func runInNamespace[T any](ns string, fn func() (T, error)) (T, error) {
 	type result struct {
 		v   T
@@ -145,7 +146,7 @@ func runInNamespace[T any](ns string, fn func() (T, error)) (T, error) {
 	go func() {
 		var r result
 		defer func() { done <- r }()
-		runtime.LockOSThread() // never unlocked: the thread ends with this function
+		runtime.LockOSThread() // never unlocked, so the thread exits with this goroutine
 		f, err := os.Open(filepath.Join("/run/netns", ns))
 		if err != nil {
 			r.err = err
@@ -162,7 +163,7 @@ func runInNamespace[T any](ns string, fn func() (T, error)) (T, error) {
 	return r.v, r.err
 }
 
-// Command returns a command that runs in the house.
+// Command returns a command that runs in the house's network namespace.
 func (h *House) Command(ctx context.Context, args ...string) *exec.Cmd {
 	return exec.CommandContext(ctx, "ip", append([]string{"netns", "exec", h.namespace}, args...)...)
 }

@@ -18,7 +18,7 @@ import (
 	"redhen/images/layout"
 )
 
-// newHouses makes houses that have nothing in common but the internet.
+// newHouses creates n houses that share nothing but a simulated internet.
 func newHouses(t *testing.T, n int) (houses []*House) {
 	t.Helper()
 	if os.Geteuid() != 0 {
@@ -45,7 +45,7 @@ func newHouses(t *testing.T, n int) (houses []*House) {
 	return houses
 }
 
-// startInHouse plugs a box in at a house.
+// startInHouse starts a box from disk in the house h.
 func startInHouse(t *testing.T, h *House, disk string, extra ...string) *Machine {
 	t.Helper()
 	return startMachine(t, Config{
@@ -54,7 +54,7 @@ func startInHouse(t *testing.T, h *House, disk string, extra ...string) *Machine
 	})
 }
 
-// newBlankCard is an empty card.
+// newBlankCard returns the path of an empty card image.
 func newBlankCard(t *testing.T) string {
 	t.Helper()
 	disk := filepath.Join(t.TempDir(), "card")
@@ -67,10 +67,13 @@ func newBlankCard(t *testing.T) string {
 	return disk
 }
 
-// TestCircle_SetUpAndRecoverFromHouseFire is the day of three friends. Anna claims a box, and has it bake the card
-// of a friend's: Ben's box joins by itself when he plugs it in. Clara's is paired by the
-// code on Anna's screen. Anna fills hers; her house burns; she logs in at Ben's, has all,
-// and goes on. A new box takes the place of the old one, and the circle is whole.
+// TestCircle_SetUpAndRecoverFromHouseFire follows three friends from setting up a circle to
+// recovering from a fire.
+//
+// Anna claims a box and has it write a gift card for Ben, whose box joins by itself when he plugs
+// it in. Clara's box is paired with the QR code on Anna's screen. Anna uploads files, and then her
+// house burns down. She logs in at Ben's box, finds all her files and continues to work. Finally a
+// new box replaces the lost one, and the circle is complete again.
 func TestCircle_SetUpAndRecoverFromHouseFire(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	houses := newHouses(t, 3)
@@ -83,7 +86,7 @@ func TestCircle_SetUpAndRecoverFromHouseFire(t *testing.T) {
 	anna := newUser(t, millBox, "anna", testPassword).logIn()
 	anna.waitForPublicAddr(mill)
 	code := anna.writeGiftCardViaAPI(gift)
-	if _, err := millBox.RunMonitorCommand("drive_del reader"); err != nil { // the card is taken out of the box
+	if _, err := millBox.RunMonitorCommand("drive_del reader"); err != nil { // take the card out of the box
 		t.Fatal(err)
 	}
 
@@ -119,14 +122,14 @@ func TestCircle_SetUpAndRecoverFromHouseFire(t *testing.T) {
 	back.submitJoinForm(ben.createInvite(), "Mill Lane, rebuilt", "mill2")
 	ben.approveJoin(stepTimeout)
 	ben.replaceLostBox("mill", "Mill Lane", "mill2")
-	clara.logIn().replaceLostBox("mill", "Mill Lane", "mill2") // of three keepers two say so
+	clara.logIn().replaceLostBox("mill", "Mill Lane", "mill2") // two of the three keepers must agree
 	ben.waitForStatus("the circle is whole", 2*stepTimeout, safeInHouses(3))
 	back.waitForLogin()
 	runRclone(t, rebuiltBox, "check", "--download", files, ":webdav:photos")
 	checkFile(t, rebuiltBox, "after the fire.txt", "we are all well")
 }
 
-// waitForPublicAddr waits until the box knows its public address, as a gift must name it.
+// waitForPublicAddr waits until the box knows its public address, which a gift has to contain.
 func (p *testUser) waitForPublicAddr(h *House) {
 	p.t.Helper()
 	var box struct{ Addresses []netip.AddrPort }
@@ -138,7 +141,7 @@ func (p *testUser) waitForPublicAddr(h *House) {
 	}
 }
 
-// writeGiftCardViaAPI has the box write the card of a gift, and returns the code of the gift card.
+// writeGiftCardViaAPI has the box write a gift onto card, and returns the gift's code.
 func (p *testUser) writeGiftCardViaAPI(card string) string {
 	p.t.Helper()
 	begin := time.Now()
@@ -152,7 +155,8 @@ func (p *testUser) writeGiftCardViaAPI(card string) string {
 	return g.Code
 }
 
-// claimGiftAndLogIn makes a person the keeper of the gift.
+// claimGiftAndLogIn enters the gift's code, which makes the user the keeper of the gift box, and
+// logs in.
 func (p *testUser) claimGiftAndLogIn(code string) {
 	p.t.Helper()
 	waitForPage(p.t, p.machine, "/receive", "Oak Street")
@@ -160,7 +164,7 @@ func (p *testUser) claimGiftAndLogIn(code string) {
 	p.logIn()
 }
 
-// submitJoinForm fills in the form to which the code of a friend leads.
+// submitJoinForm submits the join form that a friend's invite link leads to.
 func (p *testUser) submitJoinForm(link, house, box string) {
 	p.t.Helper()
 	if !strings.HasPrefix(link, "http://redhen.local/p#") {
@@ -169,7 +173,7 @@ func (p *testUser) submitJoinForm(link, house, box string) {
 	p.submitForm("/join", url.Values{"ticket": {link}, "house": {house}, "box": {box}, "person": {p.login}, "login": {p.login}, "password": {p.password}})
 }
 
-// waitForLogin waits until the person's files are in reach at a box that has just joined.
+// waitForLogin waits until the user can log in at a box that has just joined the circle.
 func (p *testUser) waitForLogin() {
 	p.t.Helper()
 	for deadline := time.Now().Add(stepTimeout); ; time.Sleep(2 * time.Second) {
@@ -181,8 +185,8 @@ func (p *testUser) waitForLogin() {
 	}
 }
 
-// replaceLostBox says that one box takes the place of another that is gone with its house, and
-// says so again where the page asks for that.
+// replaceLostBox declares that the box lost is gone with its house and that the box replacement
+// takes its place. It submits the form again if the page asks for that.
 func (p *testUser) replaceLostBox(lost, house, replacement string) {
 	p.t.Helper()
 	form := url.Values{"box": {lost}, "confirm": {house}, "replacement": {replacement}, "password": {p.password}}
@@ -190,7 +194,7 @@ func (p *testUser) replaceLostBox(lost, house, replacement string) {
 	for deadline := time.Now().Add(stepTimeout); time.Now().Before(deadline); time.Sleep(2 * time.Second) {
 		pageContent = visibleText(p.openPage("/circle/gone?box=" + lost))
 		switch offered := strings.Contains(pageContent, replacement); {
-		case !offered && sent: // it came to pass after all
+		case !offered && sent: // the earlier request took effect after all
 			return
 		case offered:
 			page, err := p.fetchPage(http.MethodPost, "/circle/gone", strings.NewReader(form.Encode()))
@@ -204,7 +208,7 @@ func (p *testUser) replaceLostBox(lost, house, replacement string) {
 	p.t.Fatalf("%s cannot say that %s takes the place of %s: %.2000s", p.login, replacement, lost, pageContent)
 }
 
-// generateFiles makes a folder of files that all differ.
+// generateFiles creates a directory with n files that all have different content.
 func generateFiles(t *testing.T, n int) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -217,7 +221,7 @@ func generateFiles(t *testing.T, n int) string {
 	return dir
 }
 
-// runRclone works on Anna's files at a box.
+// runRclone runs rclone against Anna's files on a box.
 func runRclone(t *testing.T, m *Machine, args ...string) {
 	t.Helper()
 	secret, err := exec.Command("rclone", "obscure", testPassword).Output()

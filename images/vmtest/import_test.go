@@ -16,8 +16,9 @@ import (
 	"redhen/provision/testtier"
 )
 
-// TestImport_PhotosFromUSBStick plugs a stick with 20 HEIC of 12 megapixels into a box with
-// half a gigabyte. Its keeper brings them in by the pages, and sees each. The stick stays as it was.
+// TestImport_PhotosFromUSBStick plugs a USB stick with 20 HEIC photos of 12 megapixels into a box
+// with 512 MiB of memory. The keeper imports the photos through the web pages and gets a thumbnail
+// of each. The stick is not modified.
 func TestImport_PhotosFromUSBStick(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	t.Parallel()
@@ -52,7 +53,8 @@ func TestImport_PhotosFromUSBStick(t *testing.T) {
 
 func heicName(i int) string { return fmt.Sprintf("Grüße 20140713_1200%02d.HEIC", i) }
 
-// newHEICStickImage returns the image of a stick with one picture under many names, and a last box that differs.
+// newHEICStickImage returns the disk image of a USB stick that holds one picture under n names. The
+// copies differ only in a trailing ISO-BMFF "free" box.
 func newHEICStickImage(t *testing.T, n int) string {
 	t.Helper()
 	for _, program := range []string{"ffmpeg", "heif-enc"} {

@@ -14,10 +14,11 @@ import (
 	"redhen/images/update/selfupdate"
 )
 
-// TestInstalledBox_JoinsCircleAndUpdates has an ordinary Debian, on which redhen is installed by
-// its own command, join the circle of a box with the image: files come; it takes the update
-// file of images, under its hardened unit, and goes back from a bad one; and people go on
-// there when the house of the other one is dark.
+// TestInstalledBox_JoinsCircleAndUpdates installs redhen on an ordinary Debian with "redhen
+// install", and has that box join the circle of a box that runs the image. Files replicate in both
+// directions. The installed box accepts the images' update file under its hardened systemd unit,
+// and rolls back from a bad release. Users can continue to work on it while the other house has no
+// power.
 func TestInstalledBox_JoinsCircleAndUpdates(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	disk := buildDebianDisk(t)
@@ -57,11 +58,12 @@ func TestInstalledBox_JoinsCircleAndUpdates(t *testing.T) {
 	putFile(t, installedBox, "dark.txt", "written while the other house is dark")
 	installedBox.CutPower()
 	installedBox = startMachine(t, installedBox.Config)
-	u.waitForConfirmedRelease(installedBox, "good") // systemd starts it again by itself
+	u.waitForConfirmedRelease(installedBox, "good") // systemd restarts redhen by itself
 	checkFile(t, installedBox, "dark.txt", "written while the other house is dark")
 }
 
-// extractImageKernel is a folder with the kernel of the image, which starts a Debian too.
+// extractImageKernel returns a directory that contains the image's kernel, which can also boot
+// Debian.
 func extractImageKernel(t *testing.T) (dir string) {
 	t.Helper()
 	f, err := os.Open(imagePath(t, layout.AMD64))
@@ -84,7 +86,8 @@ func extractImageKernel(t *testing.T) (dir string) {
 	return dir
 }
 
-// buildDebianDisk is the disk of a Debian which runs redhen install at its first start.
+// buildDebianDisk returns a disk image of a Debian system that runs "redhen install" at its first
+// boot.
 func buildDebianDisk(t *testing.T) (disk string) {
 	t.Helper()
 	for _, tool := range []string{"debootstrap", "mke2fs"} {
@@ -111,7 +114,7 @@ func buildDebianDisk(t *testing.T) (disk string) {
 	return disk
 }
 
-// mustRun runs a program.
+// mustRun runs cmd and fails the test if it fails.
 func mustRun(t *testing.T, cmd *exec.Cmd) {
 	t.Helper()
 	if out, err := cmd.CombinedOutput(); err != nil {

@@ -16,8 +16,8 @@ import (
 	"redhen/images/layout"
 )
 
-// TestMemory_HundredSpaces has a box with half a gigabyte keep the spaces of a hundred
-// people: a third of its memory stays free, while it writes as well.
+// TestMemory_HundredSpaces has a box with 512 MiB of memory hold the spaces of a hundred users. A
+// third of its memory must stay available, even while it writes.
 func TestMemory_HundredSpaces(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	t.Parallel()
@@ -40,9 +40,9 @@ func TestMemory_HundredSpaces(t *testing.T) {
 	}
 }
 
-// populateUsers has a card be that of Anna's box, whose circle has so many people. They come to the
-// image's own redhen, running on this computer: a hundred passwords take minutes where
-// the processor is emulated.
+// populateUsers turns disk into the card of Anna's box, in a circle with the given number of users.
+// The accounts are created by the image's redhen running on the host, because hashing a hundred
+// passwords takes minutes on an emulated CPU.
 func populateUsers(t *testing.T, disk string, users int) {
 	t.Helper()
 	begin, data := time.Now(), t.TempDir()
@@ -69,7 +69,7 @@ func populateUsers(t *testing.T, disk string, users int) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		spaces = len(shardFiles) - 1 // the circle has one, too
+		spaces = len(shardFiles) - 1 // one shard holds the circle state
 	}
 	if err := box.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
@@ -90,20 +90,20 @@ func populateUsers(t *testing.T, disk string, users int) {
 	mustRun(t, exec.Command("mke2fs", "-q", "-F", "-t", "ext4", "-b", "4096", "-d", data, "-E", fmt.Sprint("offset=", x.Start), disk, fmt.Sprint(x.Size/4096)))
 }
 
-// memoryStats is the memory of a machine as its own kernel counts it, in bytes.
+// memoryStats is a machine's memory as its own kernel reports it, in bytes.
 type memoryStats struct{ total, available int64 }
 
 func (r memoryStats) String() string {
 	return fmt.Sprintf("%d MiB of %d MiB used, %d MiB to be had", (r.total-r.available)>>20, r.total>>20, r.available>>20)
 }
 
-// readMemoryStats asks the machine's balloon.
+// readMemoryStats reads the machine's memory statistics from its virtio balloon device.
 func readMemoryStats(t *testing.T, m *Machine) memoryStats {
 	t.Helper()
 	if _, err := m.RunMonitorCommand("qom-set /machine/peripheral/balloon guest-stats-polling-interval 1"); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(3 * time.Second) // in which the machine tells
+	time.Sleep(3 * time.Second) // wait for the guest to report
 	output, err := m.RunMonitorCommand("qom-get /machine/peripheral/balloon guest-stats")
 	if err != nil {
 		t.Fatal(err)

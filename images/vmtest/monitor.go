@@ -11,13 +11,13 @@ import (
 	"time"
 )
 
-// monitorTimeout bounds one command of QEMU's monitor.
+// monitorTimeout is the time limit for one QEMU monitor command.
 const monitorTimeout = 30 * time.Second
 
 func (m *Machine) monitorSocketPath() string { return filepath.Join(m.Dir, "monitor") }
 
-// RunMonitorCommand gives one command to QEMU's monitor, and returns what that says. A machine that
-// has just been switched on has its monitor a moment later.
+// RunMonitorCommand sends one command to the QEMU monitor and returns the output. It waits for the
+// monitor, which becomes available a moment after the machine has started.
 func (m *Machine) RunMonitorCommand(command string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), monitorTimeout)
 	defer cancel()
@@ -46,7 +46,7 @@ func (m *Machine) RunMonitorCommand(command string) (string, error) {
 	return output, nil
 }
 
-// readUntilPrompt reads what stands before the next prompt.
+// readUntilPrompt returns the monitor's output up to the next prompt.
 func readUntilPrompt(in *bufio.Reader) (string, error) {
 	const prompt = "(qemu) "
 	var output strings.Builder
@@ -60,8 +60,8 @@ func readUntilPrompt(in *bufio.Reader) (string, error) {
 	return strings.TrimSuffix(output.String(), prompt), nil
 }
 
-// Screenshot is a picture, in PNG, of what the machine's screen shows. It has one with
-// "-device VGA" among its Extra, and started by its boot loader.
+// Screenshot returns a PNG image of the machine's screen. A machine has a screen if its ExtraArgs
+// include "-device VGA" and it was started through its boot loader.
 func (m *Machine) Screenshot() ([]byte, error) {
 	path := filepath.Join(m.Dir, "screen.png")
 	output, err := m.RunMonitorCommand("screendump " + path + " -f png")
@@ -75,7 +75,7 @@ func (m *Machine) Screenshot() ([]byte, error) {
 	return b, nil
 }
 
-// SetCableUnplugged takes the network cable out, or puts it in again.
+// SetCableUnplugged unplugs the network cable, or plugs it back in if unplugged is false.
 func (m *Machine) SetCableUnplugged(unplugged bool) error {
 	state := "on"
 	if unplugged {

@@ -12,8 +12,9 @@ import (
 	"redhen/images/layout"
 )
 
-// TestPiImage_BootsWithUEFI starts the very image of the Raspberry Pis in a virtual
-// machine, which has the processor and none of the chips. At last its cable moves to a USB adapter.
+// TestPiImage_BootsWithUEFI boots the unmodified Raspberry Pi image in a virtual machine, which has
+// the Pi's CPU architecture but none of its other chips. At the end the network cable is moved to a
+// USB adapter.
 func TestPiImage_BootsWithUEFI(t *testing.T) {
 	requireEmulator(t, layout.ARM64)
 	t.Parallel()
@@ -38,9 +39,9 @@ func TestPiImage_BootsWithUEFI(t *testing.T) {
 	waitForPage(t, byUSB(m), "/healthz", "ok")
 }
 
-// TestPiImage_BootsOnEmulatedPi3 starts the kernel of the image on an emulated Raspberry Pi 3,
-// with its real card controller and USB. What it does not show: the firmware, and so
-// config.txt, tryboot, and Wi-Fi.
+// TestPiImage_BootsOnEmulatedPi3 boots the image's kernel on an emulated Raspberry Pi 3, with that
+// board's SD card controller and USB. It does not cover the firmware, and therefore neither
+// config.txt, tryboot nor Wi-Fi.
 func TestPiImage_BootsOnEmulatedPi3(t *testing.T) {
 	requireEmulator(t, layout.ARM64)
 	t.Parallel()
@@ -53,8 +54,8 @@ func TestPiImage_BootsOnEmulatedPi3(t *testing.T) {
 	waitForPage(t, m, "/", "Hello")
 }
 
-// extractPi3BootFiles does what the firmware of a Raspberry Pi does: it follows config.txt on the
-// card to kernel, device tree and command line.
+// extractPi3BootFiles does the job of the Raspberry Pi firmware. It reads config.txt on the card to
+// find the kernel, the device tree and the command line, and copies the two files to dir.
 func extractPi3BootFiles(t *testing.T, disk, dir string) *Pi3BootConfig {
 	t.Helper()
 	f, err := os.Open(disk)

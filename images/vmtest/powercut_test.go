@@ -13,17 +13,17 @@ import (
 	"redhen/images/layout"
 )
 
-// TestPowerCut_KeepsAcknowledgedWrites cuts the power of a box ten times while a person writes, and
-// looks after each cut for every file that was answered as kept.
+// TestPowerCut_KeepsAcknowledgedWrites cuts the power of a box ten times while a user writes files.
+// After each cut it checks that every acknowledged file is still there.
 func TestPowerCut_KeepsAcknowledgedWrites(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	t.Parallel()
 	c, m := startClaimedBox(t, Config{DirectBoot: true})
 	const cuts = 10
-	acked := 0 // files 0 to kept-1 were answered
+	acked := 0 // files 0 to acked-1 were acknowledged
 	for cut := range cuts {
 		before := acked
-		// The first cuts come within the first writes, the last ones among many.
+		// The early cuts come during the first few writes, and the later ones after many writes.
 		acked = writeUntilPowerCut(t, m, acked, time.Duration(500+700*cut)*time.Millisecond)
 		t.Logf("cut %d came after %d more writes", cut+1, acked-before)
 		m = startMachine(t, c)
@@ -41,13 +41,13 @@ func TestPowerCut_KeepsAcknowledgedWrites(t *testing.T) {
 	}
 }
 
-// writeUntilPowerCut writes files from number n on and cuts the power after some time, within
-// a write. It returns the number of the first file that was not answered.
+// writeUntilPowerCut writes files, starting with number n, and cuts the power in the middle of a
+// write after the given delay. It returns the number of the first file that was not acknowledged.
 func writeUntilPowerCut(t *testing.T, m *Machine, n int, after time.Duration) int {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	last := make(chan int, 1)
-	go func() { // ends with the machine
+	go func() { // exits when the machine is off
 		for ; ; n++ {
 			if code, _, err := doDAVRequest(ctx, m, http.MethodPut, testFileName(n), testFileContent(n)); err != nil || code/100 != 2 {
 				last <- n
@@ -63,7 +63,8 @@ func writeUntilPowerCut(t *testing.T, m *Machine, n int, after time.Duration) in
 
 func testFileName(i int) string { return fmt.Sprintf("note %04d.txt", i) }
 
-// testFileContent is from a line to half a megabyte, and differs from file to file.
+// testFileContent returns the content of test file i. It is different for each file, and between
+// one line and half a megabyte long.
 func testFileContent(i int) string {
 	return strings.Repeat(fmt.Sprintf("note %d of the hens\n", i), 1+i%7*i%7*700)
 }

@@ -17,8 +17,9 @@ import (
 	"redhen/images/layout"
 )
 
-// TestUpdate_ConsecutiveReleases sends a box of each processor one release after the other: to slot b, a bad one,
-// to slot a, and to slot b again. Each good one starts and stays, with all files.
+// TestUpdate_ConsecutiveReleases sends a series of releases to a box of each architecture: a good
+// one for slot b, a bad one, a good one for slot a, and another for slot b. Each good release boots
+// and stays, and no file is lost.
 func TestUpdate_ConsecutiveReleases(t *testing.T) {
 	t.Parallel()
 	for _, b := range layout.Boards() {
@@ -38,11 +39,11 @@ func TestUpdate_ConsecutiveReleases(t *testing.T) {
 	}
 }
 
-// firstReleaseCommit is the commit of the first images, whose entries for the boot loader have no generation.
+// firstReleaseCommit is the commit of the first release, whose boot entries have no generation.
 const firstReleaseCommit = "68d5f35"
 
-// TestUpdate_FromFirstRelease bakes that image from git, and takes it past the second
-// update, which it could not start.
+// TestUpdate_FromFirstRelease builds the image of the first release from git and updates it twice.
+// The second update is the one that the first release's own code could not boot.
 func TestUpdate_FromFirstRelease(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	t.Parallel()
@@ -69,7 +70,7 @@ func TestUpdate_FromFirstRelease(t *testing.T) {
 	u.checkSurvivesPowerCut(m, "one", "two")
 }
 
-// startBoxWithImage is Anna's box, on a fresh card with an image.
+// startBoxWithImage boots a fresh card with the given image and claims the box for Anna.
 func (u updateFixture) startBoxWithImage(image string) *Machine {
 	u.t.Helper()
 	c := Config{Board: u.targetBoard(), Dir: u.dir, Disk: filepath.Join(u.dir, "card")}
@@ -82,7 +83,8 @@ func (u updateFixture) startBoxWithImage(image string) *Machine {
 	return m
 }
 
-// upgradeTo has a box keep a file of the name of a good release, and then start that once, in a slot.
+// upgradeTo writes a file named after the release, installs a good release, and checks that it
+// boots exactly once in the given slot.
 func (u updateFixture) upgradeTo(m *Machine, release string, number uint64, wantSlot layout.Slot) {
 	u.t.Helper()
 	putFile(u.t, m, release, "kept")
@@ -95,7 +97,8 @@ func (u updateFixture) upgradeTo(m *Machine, release string, number uint64, want
 	}
 }
 
-// checkSurvivesPowerCut cuts the power: the last of the releases that a box took starts again, with the files of all.
+// checkSurvivesPowerCut cuts the power and checks that the last of releases boots again, with the
+// files that were written for all of them.
 func (u updateFixture) checkSurvivesPowerCut(m *Machine, releases ...string) {
 	u.t.Helper()
 	m.CutPower()
@@ -109,7 +112,8 @@ func (u updateFixture) checkSurvivesPowerCut(m *Machine, releases ...string) {
 	}
 }
 
-// waitForConfirmedRelease waits until the release that a box runs is confirmed, and sees that it is the wanted one.
+// waitForConfirmedRelease checks that the box runs the given release, and waits until that release
+// is confirmed.
 func (u updateFixture) waitForConfirmedRelease(m *Machine, release string) {
 	u.t.Helper()
 	waitForPage(u.t, m, "/healthz", "ok")

@@ -1,3 +1,3 @@
 package vmtest
 
-const sysSetns = 308 // number of the system call (linux, asm/unistd_64.h)
+const sysSetns = 308 // system call number (linux, asm/unistd_64.h)

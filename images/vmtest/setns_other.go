@@ -2,4 +2,4 @@
 
 package vmtest
 
-const sysSetns = 268 // number of the system call (linux, asm-generic/unistd.h)
+const sysSetns = 268 // system call number (linux, asm-generic/unistd.h)

@@ -22,15 +22,15 @@ import (
 	"redhen/provision/testtier"
 )
 
-// Card size, patience and password of the tests.
+// Values that all tests share.
 const (
 	cardSize          = 2 << 30
-	defaultTimeout    = 10 * time.Minute // for what takes 15 s of a processor on its own
-	testReleaseNumber = 1_000_000_000    // of the release that cards are made with
+	defaultTimeout    = 10 * time.Minute // for work that takes 15 s on an idle CPU
+	testReleaseNumber = 1_000_000_000    // release number of the test images
 	testPassword      = "three brown hens in a row"
 )
 
-// requireEmulator fails the test if a program is missing that the board's virtual machine needs.
+// requireEmulator fails the test if a program that the board's virtual machine needs is missing.
 func requireEmulator(t *testing.T, b layout.Board) {
 	t.Helper()
 	if tool := MissingDependency(b); tool != "" {
@@ -38,27 +38,29 @@ func requireEmulator(t *testing.T, b layout.Board) {
 	}
 }
 
-// signingKey is the key of the tests' images.
+// signingKey returns the key that signs the test images.
 func signingKey() ed25519.PrivateKey {
 	return ed25519.NewKeyFromSeed([]byte("the key of the tests' images !!!"))
 }
 
-// buildConfig is how the tests bake. The smoke alone, which everybody waits for, goes without
-// what it does not look at.
+// buildConfig returns the build configuration for test images. When only the smoke test runs, which
+// every developer waits for, the image omits the parts that the test does not check.
 func buildConfig(b layout.Board, out string) build.Config {
 	return build.Config{Board: b, ModuleDir: "../..", OutputDir: out, ReleaseName: "test", ReleaseNumber: testReleaseNumber, SigningKey: signingKey(), Minimal: !testtier.Night}
 }
 
-// imageCache is what was baked in a run of the tests, below one folder.
+// imageCache holds the root trees and images that were built during a test run, all in one
+// directory.
 type imageCache struct {
-	mu     sync.Mutex // guards what follows
-	dir    string     // empty: nothing yet
+	mu     sync.Mutex // guards the fields below
+	dir    string     // empty until the first build
 	trees  map[layout.Board]string
 	images map[layout.Board]string
 }
 
-// keepImagesEnv names a folder in which what was baked stays for the next run, for people who
-// work on these tests; it is theirs to empty.
+// keepImagesEnv is the environment variable that names a directory in which built images are kept
+// for the next run. It is meant for developers who work on these tests, and they have to empty the
+// directory themselves.
 const keepImagesEnv = "REDHEN_VM_KEPT"
 
 var builtImages = imageCache{trees: map[layout.Board]string{}, images: map[layout.Board]string{}}
@@ -76,7 +78,8 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// getOrBuild returns what was made before, or makes it; with the lock held.
+// getOrBuild returns the path of a cached artifact, and calls create to build it if it does not
+// exist yet. The caller must hold o.mu.
 func (o *imageCache) getOrBuild(t *testing.T, cache map[layout.Board]string, b layout.Board, name string, create func(path string) error) string {
 	t.Helper()
 	if cache[b] != "" {
@@ -102,7 +105,7 @@ func (o *imageCache) getOrBuild(t *testing.T, cache map[layout.Board]string, b l
 	return path
 }
 
-// rootTreePath returns the unpacked root of a board, as gokrazy built it.
+// rootTreePath returns the path of a board's unpacked root file system, as gokrazy built it.
 func rootTreePath(t *testing.T, b layout.Board) string {
 	t.Helper()
 	builtImages.mu.Lock()
@@ -112,7 +115,7 @@ func rootTreePath(t *testing.T, b layout.Board) string {
 	})
 }
 
-// imagePath returns an image of a board. Nobody may write to it.
+// imagePath returns the path of a board's disk image. The image is shared and must not be modified.
 func imagePath(t *testing.T, b layout.Board) string {
 	t.Helper()
 	from := rootTreePath(t, b)
@@ -127,7 +130,7 @@ func imagePath(t *testing.T, b layout.Board) string {
 	})
 }
 
-// startMachine switches a machine on that is off when the test ends.
+// startMachine starts a machine that is switched off when the test ends.
 func startMachine(t *testing.T, c Config) *Machine {
 	t.Helper()
 	m, err := Start(context.WithoutCancel(t.Context()), c)
@@ -143,7 +146,8 @@ func startMachine(t *testing.T, c Config) *Machine {
 	return m
 }
 
-// startClaimedBox is Anna's box, claimed just now. What c leaves out: an image for PCs on a fresh card.
+// startClaimedBox starts a PC and claims it for Anna. If c has no Disk, it uses a fresh card with
+// the PC image.
 func startClaimedBox(t *testing.T, c Config) (Config, *Machine) {
 	t.Helper()
 	c.Board, c.Dir = layout.AMD64, t.TempDir()
@@ -156,7 +160,7 @@ func startClaimedBox(t *testing.T, c Config) (Config, *Machine) {
 	return c, m
 }
 
-// waitForPage waits for a page and says how long it took.
+// waitForPage waits until the page at path contains text, and logs how long that took.
 func waitForPage(t *testing.T, m *Machine, path, text string) {
 	t.Helper()
 	begin := time.Now()
@@ -168,7 +172,7 @@ func waitForPage(t *testing.T, m *Machine, path, text string) {
 	t.Logf("%s shows %q after %.1f s", path, text, time.Since(begin).Seconds())
 }
 
-// claimBox begins a circle at a fresh box, as a person does in a browser.
+// claimBox founds a circle on a fresh box by submitting the claim form, as a browser does.
 func claimBox(t *testing.T, m *Machine) {
 	t.Helper()
 	jar, err := cookiejar.New(nil)
@@ -193,7 +197,8 @@ func claimBox(t *testing.T, m *Machine) {
 	}
 }
 
-// mustDAVRequest sends one request to Anna's files.
+// mustDAVRequest sends one WebDAV request for one of Anna's files, and returns the status code and
+// the body.
 func mustDAVRequest(t *testing.T, m *Machine, method, name, body string) (int, string) {
 	t.Helper()
 	code, answer, err := doDAVRequest(t.Context(), m, method, name, body)
@@ -220,7 +225,8 @@ func doDAVRequest(ctx context.Context, m *Machine, method, name, body string) (i
 	return resp.StatusCode, string(b), err
 }
 
-// putFile puts a file that is kept when it returns.
+// putFile uploads one of Anna's files. The write is acknowledged as durable when the function
+// returns.
 func putFile(t *testing.T, m *Machine, name, body string) {
 	t.Helper()
 	if code, answer := mustDAVRequest(t, m, http.MethodPut, name, body); code/100 != 2 {
@@ -228,7 +234,7 @@ func putFile(t *testing.T, m *Machine, name, body string) {
 	}
 }
 
-// checkFile reads a file that was kept.
+// checkFile checks that one of Anna's files exists and has the given content.
 func checkFile(t *testing.T, m *Machine, name, body string) {
 	t.Helper()
 	if code, got := mustDAVRequest(t, m, http.MethodGet, name, ""); code != http.StatusOK || got != body {
@@ -236,9 +242,9 @@ func checkFile(t *testing.T, m *Machine, name, body string) {
 	}
 }
 
-// TestSmoke is the least that an image must do. A gift, made on the page of a box in a circle of
-// two, is plugged in where no clock was ever set: it joins by itself and is taken over with the
-// code on the paper, and a first photo is there after the power was cut.
+// TestSmoke checks the minimum that an image must do. A gift is created on the web page of a box in
+// a circle of two, and is booted on a machine whose clock was never set. It joins by itself and is
+// claimed with the code from the printed card. A first photo survives a power cut.
 func TestSmoke(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	anna := startHostCircle(t)
@@ -259,7 +265,7 @@ func TestSmoke(t *testing.T) {
 	clara.davRequest(http.MethodPut, "hens.jpg", photo)
 	m.CutPower()
 
-	c.DirectBoot = true // the boot loader has shown what it can
+	c.DirectBoot = true // the first boot has tested the boot loader
 	m = startMachine(t, c)
 	waitForPage(t, m, "/healthz", "ok")
 	if got := newUser(t, m, clara.login, clara.password).davRequest(http.MethodGet, "hens.jpg", nil); !bytes.Equal(got, photo) {
@@ -270,7 +276,8 @@ func TestSmoke(t *testing.T) {
 	}
 }
 
-// checkGokrazyUIHidden looks that gokrazy's own pages, which can change everything, are not there.
+// checkGokrazyUIHidden checks that gokrazy's own web pages, which give full control of the box, are
+// not reachable.
 func checkGokrazyUIHidden(t *testing.T, m *Machine) {
 	t.Helper()
 	for _, path := range []string{"/status", "/update/features", "/reboot"} {

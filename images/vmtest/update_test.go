@@ -26,17 +26,18 @@ import (
 	"redhen/images/update/bundle"
 )
 
-// updateFixture are the update files of the tests, by name.
+// updateFixture builds update files and sends them to a box.
 type updateFixture struct {
 	dir    string
 	t      *testing.T
-	board  layout.Board // "" = PCs
-	keeper string       // who sends them; "" = Anna
+	board  layout.Board // "" means the PC board
+	keeper string       // login that sends the updates; "" means Anna
 }
 
 func (u updateFixture) targetBoard() layout.Board { return cmp.Or(u.board, layout.AMD64) }
 
-// buildUpdate makes one: number is after testReleaseNumber, program stands in for redhen.
+// buildUpdate builds an update file. Its release number is testReleaseNumber plus number. If
+// program is not empty, the program in that directory replaces redhen.
 func (u updateFixture) buildUpdate(name string, number uint64, program string, trialTimeout time.Duration) []byte {
 	u.t.Helper()
 	c := buildConfig(u.targetBoard(), u.dir)
@@ -60,7 +61,8 @@ func (u updateFixture) buildUpdate(name string, number uint64, program string, t
 	return b
 }
 
-// buildOfficialUpdate makes one by the command of make release, which signs with a key from a file.
+// buildOfficialUpdate builds an update file with the command that "make release" runs, which signs
+// with a key from a file.
 func (u updateFixture) buildOfficialUpdate(name string) []byte {
 	u.t.Helper()
 	der, err := x509.MarshalPKCS8PrivateKey(signingKey())
@@ -75,19 +77,19 @@ func (u updateFixture) buildOfficialUpdate(name string) []byte {
 	return b
 }
 
-// runMkimage runs the command that makes images, in the folder of a go.mod.
+// runMkimage runs the image build command in the directory of a Go module.
 func (u updateFixture) runMkimage(module string, flags ...string) {
 	u.t.Helper()
 	command := "./images/build/mkimage"
 	if _, err := os.Stat(filepath.Join(module, command)); err != nil {
-		command = "./images/bakery" // in earlier releases
+		command = "./images/bakery" // its path in earlier releases
 	}
 	cmd := exec.Command("go", append([]string{"run", command, "-boards", string(u.targetBoard()), "-out", u.dir}, flags...)...)
 	cmd.Dir = module
 	mustRun(u.t, cmd)
 }
 
-// writeKeyFile writes a key as openssl does.
+// writeKeyFile writes a key to a PEM file, as openssl does, and returns the path.
 func (u updateFixture) writeKeyFile(kind string, der []byte) (path string) {
 	u.t.Helper()
 	path = filepath.Join(u.dir, "key.pem")
@@ -97,7 +99,8 @@ func (u updateFixture) writeKeyFile(kind string, der []byte) (path string) {
 	return path
 }
 
-// buildStubUpdate makes a file with a list as wanted, and next to nothing behind it.
+// buildStubUpdate builds an update file with the given header fields and with tiny placeholder
+// files.
 func (u updateFixture) buildStubUpdate(b layout.Board, number uint64, key ed25519.PrivateKey) []byte {
 	u.t.Helper()
 	h := bundle.Header{Board: b, Release: "small", Number: number, Level: layout.FormatLevel}
@@ -111,10 +114,10 @@ func (u updateFixture) buildStubUpdate(b layout.Board, number uint64, key ed2551
 	return file.Bytes()
 }
 
-// copyRootTree is a copy of the unpacked root, to be changed.
+// copyRootTree returns a copy of the unpacked root file system that the caller may modify.
 func (u updateFixture) copyRootTree(name string) string {
 	u.t.Helper()
-	imagePath(u.t, u.targetBoard()) // baking it changes the tree
+	imagePath(u.t, u.targetBoard()) // building the image modifies the tree, so do that first
 	path := filepath.Join(u.dir, name+".tree")
 	if out, err := exec.Command("cp", "-a", rootTreePath(u.t, u.targetBoard()), path).CombinedOutput(); err != nil {
 		u.t.Fatalf("copy root: %v %s", err, out)
@@ -122,7 +125,7 @@ func (u updateFixture) copyRootTree(name string) string {
 	return path
 }
 
-// compileStandIn builds a program that stands in for redhen.
+// compileStandIn compiles a program that replaces redhen in an image, and returns its path.
 func (u updateFixture) compileStandIn(program string) string {
 	u.t.Helper()
 	path := filepath.Join(u.dir, program)
@@ -134,7 +137,7 @@ func (u updateFixture) compileStandIn(program string) string {
 	return path
 }
 
-// upload sends an update to the box, as its keeper.
+// upload uploads an update file to the box as its keeper, and returns the status code and the body.
 func (u updateFixture) upload(m *Machine, b []byte) (int, string, error) {
 	return u.uploadFrom(u.t.Context(), m, bytes.NewReader(b), int64(len(b)))
 }
@@ -157,13 +160,14 @@ func (u updateFixture) uploadFrom(ctx context.Context, m *Machine, from io.Reade
 	return resp.StatusCode, string(text), err
 }
 
-// bootCount counts the starts of a slot since the machine was switched on.
+// bootCount returns how often slot s has booted since the machine was switched on.
 func bootCount(m *Machine, s layout.Slot) int {
 	return strings.Count(m.ConsoleOutput(), fmt.Sprintf(", slot %s\r\n", s)) + strings.Count(m.ConsoleOutput(), fmt.Sprintf(", slot %s\n", s))
 }
 
-// TestUpdate_RollsBackBadAndKeepsGoodRelease sends a box releases that crash, that are never healthy, that nobody
-// signed, and a good one, made as releases are, and sees it on the right slot each time with all its files.
+// TestUpdate_RollsBackBadAndKeepsGoodRelease sends a box a release that crashes, one that never
+// becomes healthy, unsigned and otherwise invalid files, and a good release that is built like a
+// real one. After each update the box must run from the right slot and have all its files.
 func TestUpdate_RollsBackBadAndKeepsGoodRelease(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	t.Parallel()
@@ -209,7 +213,8 @@ func TestUpdate_RollsBackBadAndKeepsGoodRelease(t *testing.T) {
 	checkFile(t, m, "between.txt", "kept between the updates")
 }
 
-// hasBootEntry looks on the card whether a slot's entry is there that starts from now on.
+// hasBootEntry reports whether the card has a bootable entry with the given name, which is the name
+// of a confirmed slot's entry.
 func hasBootEntry(t *testing.T, disk, name string) bool {
 	t.Helper()
 	f, err := os.Open(disk)
@@ -219,13 +224,13 @@ func hasBootEntry(t *testing.T, disk, name string) bool {
 	defer f.Close()
 	fat, err := card.OpenFAT(f)
 	if err != nil {
-		return false // it is being written
+		return false // the partition is being written
 	}
 	entry, err := fat.ReadFile(layout.BootEntriesDir + "/" + name)
 	return err == nil && strings.Contains(string(entry), "\nlinux ")
 }
 
-// mustInstall sends an update that is taken.
+// mustInstall sends an update file and checks that the box accepts it.
 func (u updateFixture) mustInstall(m *Machine, b []byte) {
 	t := u.t
 	t.Helper()
@@ -237,7 +242,8 @@ func (u updateFixture) mustInstall(m *Machine, b []byte) {
 	t.Logf("%d MiB installed in %.1f s", len(b)>>20, time.Since(begin).Seconds())
 }
 
-// checkRejectsInvalidFiles sends what must not be taken, and reads why.
+// checkRejectsInvalidFiles sends invalid update files and checks that the box rejects each with the
+// right reason.
 func (u updateFixture) checkRejectsInvalidFiles(m *Machine, good []byte) {
 	t := u.t
 	t.Helper()
@@ -272,7 +278,8 @@ func (u updateFixture) checkRejectsInvalidFiles(m *Machine, good []byte) {
 	}
 }
 
-// blockingReader is a reader that tells once it is reached, and gives nothing until ctx ends.
+// blockingReader is a reader that closes reached when it is first read, and then blocks until ctx
+// is done.
 type blockingReader struct {
 	ctx     context.Context
 	reached chan struct{}
@@ -284,7 +291,7 @@ func (h blockingReader) Read([]byte) (int, error) {
 	return 0, h.ctx.Err()
 }
 
-// TestUpdate_SurvivesPowerCuts cuts the power four times while an update is written.
+// TestUpdate_SurvivesPowerCuts cuts the power four times while an update is being written.
 func TestUpdate_SurvivesPowerCuts(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	t.Parallel()
@@ -296,7 +303,7 @@ func TestUpdate_SurvivesPowerCuts(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		blocker, sent := blockingReader{ctx, make(chan struct{})}, make(chan struct{})
 		part := len(b) * (2*i + 1) / 8
-		go func() { // ends with ctx, or with the machine
+		go func() { // exits when ctx is done or the machine is off
 			defer close(sent)
 			u.uploadFrom(ctx, m, io.MultiReader(bytes.NewReader(b[:part]), blocker), int64(len(b)))
 		}()

@@ -22,7 +22,7 @@ import (
 	"redhen/provision/qr"
 )
 
-// testUser is somebody with a browser at the pages of a box.
+// testUser simulates a user who visits the web pages of a box with a browser.
 type testUser struct {
 	t               *testing.T
 	machine         *Machine
@@ -30,7 +30,7 @@ type testUser struct {
 	client          *http.Client
 }
 
-// newUser puts a person in front of the pages of a box.
+// newUser returns a user with an empty cookie jar who visits the machine m.
 func newUser(t *testing.T, m *Machine, login, password string) *testUser {
 	t.Helper()
 	jar, err := cookiejar.New(nil)
@@ -40,7 +40,7 @@ func newUser(t *testing.T, m *Machine, login, password string) *testUser {
 	return &testUser{t, m, login, password, &http.Client{Jar: jar, Timeout: defaultTimeout}}
 }
 
-// submitForm fills in the form at path, and returns the page that this leads to.
+// submitForm posts form to path and returns the resulting page.
 func (p *testUser) submitForm(path string, form url.Values) string {
 	p.t.Helper()
 	page, err := p.fetchPage(http.MethodPost, path, strings.NewReader(form.Encode()))
@@ -50,13 +50,13 @@ func (p *testUser) submitForm(path string, form url.Values) string {
 	return page
 }
 
-// visibleText is what a person reads on a page.
+// visibleText strips the HTML from a page and returns the text that a user reads.
 func visibleText(page string) string {
 	text := regexp.MustCompile(`(?s)<head>.*</head>|<svg.*?</svg>|<[^>]*>`).ReplaceAllString(page, " ")
 	return strings.Join(strings.Fields(text), " ")
 }
 
-// openPage opens a page.
+// openPage returns the page at path and fails the test on an error.
 func (p *testUser) openPage(path string) string {
 	p.t.Helper()
 	page, err := p.fetchPage(http.MethodGet, path, nil)
@@ -66,6 +66,8 @@ func (p *testUser) openPage(path string) string {
 	return page
 }
 
+// fetchPage sends a request with the user's cookies and returns the response body. Any status other
+// than 200 is an error.
 func (p *testUser) fetchPage(method, path string, body io.Reader) (string, error) {
 	req, err := http.NewRequestWithContext(p.t.Context(), method, p.machine.URL()+path, body)
 	if err != nil {
@@ -85,7 +87,7 @@ func (p *testUser) fetchPage(method, path string, body io.Reader) (string, error
 	return string(page), err
 }
 
-// logIn logs in at the box, and sees the first page.
+// logIn logs in at the box and checks that the home page appears.
 func (p *testUser) logIn() *testUser {
 	p.t.Helper()
 	if page := p.submitForm("/login", url.Values{"login": {p.login}, "password": {p.password}}); !strings.Contains(page, "Is everything safe?") {
@@ -94,7 +96,7 @@ func (p *testUser) logIn() *testUser {
 	return p
 }
 
-// approveJoin says yes to the box that waits, once there is one.
+// approveJoin waits until a box asks to join, and approves the request.
 func (p *testUser) approveJoin(timeout time.Duration) {
 	p.t.Helper()
 	which := regexp.MustCompile(`name="which" value="([^"]+)"`)
@@ -109,7 +111,8 @@ func (p *testUser) approveJoin(timeout time.Duration) {
 	}
 }
 
-// callAPI sends a request of the keeper's door, by name and password.
+// callAPI sends a JSON request to the keeper's API with basic authentication, and decodes the
+// response into out.
 func (p *testUser) callAPI(method, path string, in, out any) {
 	p.t.Helper()
 	text, code := p.sendAPIRequest(method, path, in)
@@ -121,6 +124,8 @@ func (p *testUser) callAPI(method, path string, in, out any) {
 	}
 }
 
+// sendAPIRequest sends in as JSON with basic authentication, and returns the response body and the
+// status code.
 func (p *testUser) sendAPIRequest(method, path string, in any) (text string, code int) {
 	p.t.Helper()
 	body, err := json.Marshal(in)
@@ -144,7 +149,7 @@ func (p *testUser) sendAPIRequest(method, path string, in any) (text string, cod
 	return string(b), resp.StatusCode
 }
 
-// statusReport is the part of a box's status that these tests look at.
+// statusReport is the part of a box's status that these tests check.
 type statusReport struct {
 	Safe     string `json:"safe"`
 	Sentence string `json:"sentence"`
@@ -167,7 +172,7 @@ type statusReport struct {
 	} `json:"spaces"`
 }
 
-// waitForStatus waits until the status of the box is as wanted, and says how long that took.
+// waitForStatus waits until the box's status satisfies cond, and logs how long that took.
 func (p *testUser) waitForStatus(what string, timeout time.Duration, cond func(statusReport) bool) {
 	p.t.Helper()
 	begin := time.Now()
@@ -185,8 +190,9 @@ func (p *testUser) waitForStatus(what string, timeout time.Duration, cond func(s
 	}
 }
 
-// safeInHouses says that everything is safe, in so many houses. On a busy computer the clocks of
-// machines go apart (Clock), and their boxes say so: that alone is no matter here.
+// safeInHouses returns a condition that holds if all data is safe and the circle has the given
+// number of houses. It ignores the fault for a wrong clock, because on a busy host the clocks of
+// the machines drift apart (see ClockArgs).
 func safeInHouses(houses int) func(statusReport) bool {
 	return func(r statusReport) bool {
 		for _, s := range r.Spaces {
@@ -203,7 +209,7 @@ func safeInHouses(houses int) func(statusReport) bool {
 	}
 }
 
-// startBrowser starts one, for as long as the test lasts.
+// startBrowser starts a headless browser that runs until the test ends.
 func startBrowser(t *testing.T, more ...chromedp.ExecAllocatorOption) context.Context {
 	t.Helper()
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.DisableGPU, chromedp.UserDataDir(t.TempDir()))
@@ -216,7 +222,7 @@ func startBrowser(t *testing.T, more ...chromedp.ExecAllocatorOption) context.Co
 	return ctx
 }
 
-// scanQRCode is what the QR code on a page says, read from a picture of the screen.
+// scanQRCode opens a page in a browser and decodes its QR code from a screenshot.
 func (p *testUser) scanQRCode(path string) string {
 	p.t.Helper()
 	ctx := startBrowser(p.t)
@@ -244,7 +250,7 @@ func (p *testUser) scanQRCode(path string) string {
 	return text
 }
 
-// createInvite makes an invite on the page, and returns what its code says.
+// createInvite creates an invite on the web page and returns the link in its QR code.
 func (p *testUser) createInvite() string {
 	p.t.Helper()
 	resp, err := p.client.Do(p.newPostRequest("/invite/box"))

@@ -1,6 +1,6 @@
-// Package vmtest runs redhen's real images in QEMU, and lives with them: power cuts,
-// updates, cards with settings. Everything is emulated (TCG), so that it shows the same
-// on every computer; what no emulator has is the firmware of a Raspberry Pi.
+// Package vmtest boots redhen's real disk images in QEMU and tests them with power cuts, updates
+// and preconfigured cards. All machines are fully emulated (TCG), so that the results are the same
+// on every host. The Raspberry Pi firmware is not covered, because no emulator has it.
 package vmtest
 
 import (
@@ -24,47 +24,49 @@ import (
 	"redhen/images/layout"
 )
 
-// Config says what machine to run. Board and Disk are needed.
+// Config describes the machine to run. Board and Disk are required.
 type Config struct {
 	Board        layout.Board
-	Disk         string   // raw; written to
-	ReadOnlyDisk bool     // the disk cannot be written to
-	MemoryMiB    int      // MiB; 0 = 1024
-	Dir          string   // for its console and the like; it is there
-	House        *House   // where it stands; nil: nowhere, with its pages alone in reach
-	PeerAddr     string   // the box of a friend on this computer, host:port, without a House: for the machine it is at peerGuestAddr
-	ExtraArgs    []string // more arguments of QEMU
-	ExtraCmdline string   // more of the kernel's command line, with Direct
-	// DirectBoot has QEMU start the kernel of slot a by itself, which saves half of the time
-	// until the first page: for tests that are not about the boot loader.
+	Disk         string   // path of a raw disk image, which the machine writes to
+	ReadOnlyDisk bool     // makes the disk read-only
+	MemoryMiB    int      // in MiB; 0 means 1024
+	Dir          string   // existing directory for the console log and similar files
+	House        *House   // network to join; if nil, only the machine's web pages are reachable
+	PeerAddr     string   // host:port of a box on the host, which a machine without a House reaches at peerGuestAddr
+	ExtraArgs    []string // additional QEMU arguments
+	ExtraCmdline string   // additional kernel parameters; requires DirectBoot
+	// DirectBoot makes QEMU boot the kernel of slot a without the boot loader, which halves the
+	// time until the first page. It is for tests that are not about the boot loader.
 	DirectBoot bool
-	// AlternateHardware has it be another board: its card is an NVMe disk, its network has another address.
+	// AlternateHardware simulates a different board: the card appears as an NVMe disk, and the
+	// network interface has another MAC address.
 	AlternateHardware bool
-	// Pi3Boot has the machine be a Raspberry Pi 3 as far as QEMU knows one: its kernel is
-	// started by QEMU, since the firmware of a Raspberry Pi cannot be had.
+	// Pi3Boot makes the machine a Raspberry Pi 3, as far as QEMU emulates one. QEMU boots the
+	// kernel directly, because the Raspberry Pi firmware is not available.
 	Pi3Boot *Pi3BootConfig
 }
 
-// Pi3BootConfig is what QEMU starts on a Raspberry Pi 3. Board is ARM64, and Disk has a size that
-// is a power of two.
+// Pi3BootConfig holds what QEMU needs to boot an emulated Raspberry Pi 3. The machine's Board must
+// be ARM64, and the size of its Disk must be a power of two.
 type Pi3BootConfig struct{ KernelPath, DeviceTreePath, Cmdline string }
 
-// Machine is one that runs.
+// Machine is a running virtual machine.
 type Machine struct {
 	Config
 	httpPort int
 	cmd      *exec.Cmd
-	exited   chan struct{} // closed when QEMU is gone
+	exited   chan struct{} // closed when QEMU has exited
 }
 
-// Where Debian has UEFI for virtual machines.
+// Paths of Debian's UEFI firmware for virtual machines.
 const (
 	amd64FirmwarePath = "/usr/share/OVMF/OVMF_CODE_4M.fd"
 	amd64EFIVarsPath  = "/usr/share/OVMF/OVMF_VARS_4M.fd"
 	arm64FirmwarePath = "/usr/share/qemu-efi-aarch64/QEMU_EFI.fd"
 )
 
-// MissingDependency names what this computer lacks to run a board's machines; empty: nothing.
+// MissingDependency returns the name of a program or file that the host lacks to run machines for
+// board b. It returns "" if nothing is missing.
 func MissingDependency(b layout.Board) string {
 	for _, tool := range []string{qemuBinary(b), "mksquashfs", "unsquashfs"} {
 		if _, err := exec.LookPath(tool); err != nil {
@@ -88,7 +90,8 @@ func qemuBinary(b layout.Board) string {
 	return "qemu-system-x86_64"
 }
 
-// Start switches a machine on. It ends with ctx, by Cut, or by itself.
+// Start starts a machine. The machine runs until ctx is done, CutPower is called, or QEMU exits by
+// itself.
 func Start(ctx context.Context, c Config) (*Machine, error) {
 	if c.MemoryMiB == 0 {
 		c.MemoryMiB = 1024
@@ -107,14 +110,14 @@ func Start(ctx context.Context, c Config) (*Machine, error) {
 	args = append(append([]string{qemuBinary(c.Board)}, args...), c.ExtraArgs...)
 	m.cmd = exec.CommandContext(ctx, args[0], args[1:]...)
 	if c.House != nil {
-		m.cmd = c.House.Command(ctx, args...) // ip becomes QEMU
+		m.cmd = c.House.Command(ctx, args...) // "ip netns exec" replaces itself with QEMU
 	}
 	var stderr bytes.Buffer
 	m.cmd.Stderr = &stderr
 	if err := m.cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start machine: %w", err)
 	}
-	go func() { // ends with QEMU
+	go func() { // exits when QEMU does
 		if err := m.cmd.Wait(); err != nil && stderr.Len() > 0 {
 			os.WriteFile(filepath.Join(c.Dir, "qemu.log"), stderr.Bytes(), 0o644)
 		}
@@ -123,7 +126,8 @@ func Start(ctx context.Context, c Config) (*Machine, error) {
 	return m, nil
 }
 
-// setUpNetwork finds the port of its pages, and returns the network in QEMU's words.
+// setUpNetwork chooses the host port for the machine's web pages and returns the value of QEMU's
+// -netdev option.
 func (m *Machine) setUpNetwork() (netdev string, err error) {
 	if m.House != nil {
 		m.httpPort, err = m.House.startHTTPProxy()
@@ -139,29 +143,30 @@ func (m *Machine) setUpNetwork() (netdev string, err error) {
 	return netdev, err
 }
 
-// peerGuestAddr is where a machine has the box of a friend on this computer. QEMU runs a program
-// for each call there: the test itself, with peerProxyArg for its first argument.
+// peerGuestAddr is the address at which a machine reaches the box at Config.PeerAddr. For each
+// connection to it, QEMU runs the test binary with peerProxyArg as its first argument.
 var peerGuestAddr = netip.MustParseAddrPort("10.0.2.100:4717")
 
 const peerProxyArg = "calls-friend"
 
-// proxyStdio connects its own input and output with an address, until either ends.
+// proxyStdio connects standard input and output to the TCP address addr until either side closes.
 func proxyStdio(addr string) {
 	c, err := net.Dial("tcp4", addr)
 	if err != nil {
-		return // the machine sees a call that ends
+		return // the machine sees a closed connection
 	}
 	defer c.Close()
-	go func() { // ends with the process
+	go func() { // exits with the process
 		io.Copy(c, os.Stdin)
 		c.(*net.TCPConn).CloseWrite()
 	}()
 	io.Copy(os.Stdout, c)
 }
 
-// ClockArgs are QEMU's arguments for the clock of a PC. Where a program gets only a part of a
-// processor, it goes on by 2 ns with each instruction, as on a small board: such a machine is
-// slow, and never late. Elsewhere it is the computer's, since counting takes 1.7 times as long.
+// ClockArgs returns the QEMU arguments for the clock of a PC. On a busy host, where a process gets
+// only part of a CPU, the guest clock advances by 2 ns per instruction, as on a small board. Such a
+// machine is slow, but its timeouts do not expire early. On other hosts the guest uses the host's
+// clock, because counting instructions takes 1.7 times as long.
 func ClockArgs() []string {
 	const busyThreshold = 0.4
 	if measureCPUShare(200*time.Millisecond) > busyThreshold {
@@ -170,7 +175,8 @@ func ClockArgs() []string {
 	return []string{"-icount", "shift=1,sleep=on"}
 }
 
-// measureCPUShare returns the share of a processor that a program gets that wants one for some time.
+// measureCPUShare spins for the duration d and returns the fraction of a CPU that the thread
+// received.
 func measureCPUShare(d time.Duration) float64 {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -187,10 +193,10 @@ func measureCPUShare(d time.Duration) float64 {
 	return float64(used()-before) / float64(time.Since(begin))
 }
 
-const rusageThread = 1 // RUSAGE_THREAD of getrusage(2)
+const rusageThread = 1 // RUSAGE_THREAD in getrusage(2)
 
-// boardArgs are the arguments that differ from board to board. A second thread for the
-// processor hung one start in eight on amd64 (QEMU 7.2).
+// boardArgs returns the QEMU arguments that depend on the board. On amd64 the CPU is emulated in a
+// single thread, because a second thread made one boot in eight hang (QEMU 7.2).
 func (m *Machine) boardArgs() ([]string, error) {
 	if m.Pi3Boot != nil {
 		return m.pi3Args(), nil
@@ -229,13 +235,15 @@ func (m *Machine) boardArgs() ([]string, error) {
 		"-drive", "if=pflash,format=raw,unit=1,file="+vars), nil
 }
 
-// fastBootParams leaves out of the kernel what an emulated processor pays for, and shows nothing here.
-// For the same reason there is no keyboard controller. Nor does the kernel look whether its
-// timer ticks: on a busy computer it did not at that moment, and the kernel gave up.
+// fastBootParams disables CPU mitigations, which are expensive under emulation and irrelevant to
+// these tests. The machine has no keyboard controller for the same reason. It also disables the
+// kernel's check that the timer ticks. On a busy host the timer did not tick at that moment, and
+// the kernel gave up.
 const fastBootParams = " mitigations=off no_timer_check"
 
-// extractKernel copies the kernel of slot a from the card, once for all starts in the same
-// folder: later ones do without the FAT. It returns the kernel's command line too.
+// extractKernel copies the kernel of slot a from the card into the machine's directory, and returns
+// its path and its command line. Later starts with the same directory reuse the copy, so they do
+// not need a readable boot partition.
 func (m *Machine) extractKernel() (path, line string, err error) {
 	path = filepath.Join(m.Dir, "kernel")
 	line = layout.Cmdline(m.Board, layout.SlotA, "tty1", "ttyS0,115200") + " " + m.ExtraCmdline
@@ -258,9 +266,9 @@ func (m *Machine) extractKernel() (path, line string, err error) {
 	return path, line, os.WriteFile(path, b, 0o600)
 }
 
-// pi3Args are the arguments of a Raspberry Pi 3. What the kernel is told beside the card's
-// line are quirks of the emulator: its USB controller and watchdog are not whole, and a
-// network device without a Raspberry Pi's address is not eth0.
+// pi3Args returns the QEMU arguments for a Raspberry Pi 3. The kernel parameters that it adds to
+// the card's command line work around the emulator's incomplete USB controller and watchdog. The
+// network device gets a Raspberry Pi MAC address, because it would otherwise not be named eth0.
 func (m *Machine) pi3Args() []string {
 	m.MemoryMiB = 1024
 	line := m.Pi3Boot.Cmdline + " dwc_otg.lpm_enable=0 dwc_otg.fiq_enable=0 dwc_otg.fiq_fsm_enable=0 dwc_otg.nak_holdoff=0" +
@@ -283,7 +291,8 @@ func freePort() (int, error) {
 
 func (m *Machine) consolePath() string { return filepath.Join(m.Dir, "console") }
 
-// ConsoleOutput is what the machine said on its serial line since it was switched on.
+// ConsoleOutput returns everything that the machine has written to its serial console since it was
+// started.
 func (m *Machine) ConsoleOutput() string {
 	b, err := os.ReadFile(m.consolePath())
 	if err != nil {
@@ -292,25 +301,27 @@ func (m *Machine) ConsoleOutput() string {
 	return string(b)
 }
 
-// ConsoleTail returns the last lines of the console, for a test that failed.
+// ConsoleTail returns the last n lines of the console, for the log of a failed test.
 func (m *Machine) ConsoleTail(n int) string {
 	lines := strings.Split(strings.TrimSpace(m.ConsoleOutput()), "\n")
 	return strings.Join(lines[max(0, len(lines)-n):], "\n")
 }
 
-// URL is where its pages are, without a slash at the end.
+// URL returns the base URL of the machine's web pages, without a trailing slash.
 func (m *Machine) URL() string { return fmt.Sprintf("http://127.0.0.1:%d", m.httpPort) }
 
-// CutPower cuts the power. What the machine had handed to its disk is there.
+// CutPower simulates a power cut by killing QEMU. Data that the guest had already handed to its
+// disk is preserved.
 func (m *Machine) CutPower() {
-	m.cmd.Process.Kill() // fails when it is gone already
+	m.cmd.Process.Kill() // fails if QEMU has already exited
 	<-m.exited
 }
 
-// pollInterval is the pause between two looks at a machine that starts.
+// pollInterval is the delay between two checks of a machine that is starting.
 const pollInterval = 200 * time.Millisecond
 
-// WaitUntil waits until a page, or the console, is as wanted.
+// WaitUntil polls cond until it returns true. It returns an error if the machine exits or ctx is
+// done first.
 func (m *Machine) WaitUntil(ctx context.Context, cond func() bool) error {
 	for {
 		if cond() {
@@ -326,7 +337,8 @@ func (m *Machine) WaitUntil(ctx context.Context, cond func() bool) error {
 	}
 }
 
-// GetPage returns a page of the machine, and false while there is none.
+// GetPage fetches a web page from the machine. It returns false unless the machine responds with
+// status 200.
 func (m *Machine) GetPage(ctx context.Context, path string) (string, bool) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -343,7 +355,7 @@ func (m *Machine) GetPage(ctx context.Context, path string) (string, bool) {
 	return string(b), err == nil && resp.StatusCode == http.StatusOK
 }
 
-// WaitForPage waits until the machine shows a page that contains a text.
+// WaitForPage waits until the page at path contains text.
 func (m *Machine) WaitForPage(ctx context.Context, path, text string) error {
 	err := m.WaitUntil(ctx, func() bool {
 		page, ok := m.GetPage(ctx, path)
@@ -355,7 +367,8 @@ func (m *Machine) WaitForPage(ctx context.Context, path, text string) error {
 	return nil
 }
 
-// WriteCardImage copies an image to a file that is as large as a card of size bytes. Holes stay holes.
+// WriteCardImage copies a disk image to a file that has the size of a card of size bytes. The copy
+// is sparse.
 func WriteCardImage(image, to string, size int64) error {
 	in, err := os.Open(image)
 	if err != nil {

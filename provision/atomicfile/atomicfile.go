@@ -1,6 +1,6 @@
-// Package atomicfile keeps a small record in one file that is always whole: after a
-// power cut the old content or the new one is there. It gives files another name, and
-// removes them, as durably.
+// Package atomicfile writes small files atomically and durably: after a power cut a file has either
+// its old or its new content. It also renames and removes files durably, and can store a state file
+// together with a checksummed backup copy.
 package atomicfile
 
 import (
@@ -13,11 +13,11 @@ import (
 	"redhen/provision/statedir"
 )
 
-// ErrTooLarge says that a file is over the limit given to Read.
+// ErrTooLarge is returned if a file is larger than the limit passed to [Read].
 var ErrTooLarge = errors.New("file is larger than the limit")
 
-// Read returns the content of a file of at most limit bytes. A missing file gives
-// an error that is fs.ErrNotExist.
+// Read returns the content of a file of at most limit bytes. If the file is missing, the error
+// matches fs.ErrNotExist.
 func Read(path string, limit int64) ([]byte, error) {
 	st, err := os.Stat(path)
 	if err != nil {
@@ -29,8 +29,8 @@ func Read(path string, limit int64) ([]byte, error) {
 	return os.ReadFile(path)
 }
 
-// Replace writes the file, readable by its owner only. The content is on disk when
-// it returns nil; one caller at a time for each path.
+// Replace atomically replaces the file at path, and makes it readable only by its owner. If Replace
+// returns nil, the content is on disk. Calls for the same path must not be concurrent.
 func Replace(path string, content []byte) error {
 	tmp := path + statedir.SuffixNew
 	if err := writeAndSync(tmp, content); err != nil {
@@ -40,8 +40,9 @@ func Replace(path string, content []byte) error {
 	return Rename(tmp, path)
 }
 
-// Rename gives a file another name in its folder, in the place of what has that name. It has it after a
-// power cut, too, once nil is returned; what is in the file is synced by others.
+// Rename renames a file within its directory and replaces any file that has the new name. If Rename
+// returns nil, the new name survives a power cut. The caller is responsible for syncing the file's
+// content.
 func Rename(from, to string) error {
 	if err := os.Rename(from, to); err != nil {
 		return err
@@ -49,7 +50,8 @@ func Rename(from, to string) error {
 	return SyncDir(filepath.Dir(to))
 }
 
-// Remove removes a file, if there is one. It does not come back with a power cut once nil is returned.
+// Remove removes a file if it exists. If Remove returns nil, the file does not reappear after a
+// power cut.
 func Remove(path string) error {
 	err := os.Remove(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -61,7 +63,7 @@ func Remove(path string) error {
 	return SyncDir(filepath.Dir(path))
 }
 
-// SyncDir makes durable what was done to the names in a folder.
+// SyncDir syncs a directory, which makes the creation, renaming and removal of its files durable.
 func SyncDir(path string) error {
 	dir, err := os.Open(path)
 	if err != nil {

@@ -46,7 +46,7 @@ func TestRenameAndRemove(t *testing.T) {
 	if err := Rename(from, to); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("renamed a missing file: %v", err)
 	}
-	for range 2 { // one that is missing is removed
+	for range 2 { // removing a missing file succeeds
 		if err := Remove(to); err != nil {
 			t.Error(err)
 		}
@@ -56,7 +56,7 @@ func TestRenameAndRemove(t *testing.T) {
 	}
 }
 
-// What a power cut leaves of an unfinished write is neither read nor in the way.
+// A temporary file that a power cut left behind is not read and does not block the next write.
 func TestReplace_IgnoresUnfinishedWrite(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "record")
 	if err := Replace(path, []byte("old")); err != nil {

@@ -13,28 +13,34 @@ import (
 	"redhen/provision/statedir"
 )
 
-// Notes have formats that every release reads, without a checksum: a flipped byte may be
-// another number. So a note has a spare: its content again, with a checksum. Where the two
-// differ and the spare is whole, the spare is right.
+// State files have formats that every release can read, and those formats have no checksum. A
+// flipped byte can therefore turn one valid value into another. To detect that, each state file has
+// a backup copy, which holds the same content with a checksum. If the two differ and the backup is
+// intact, the backup is correct.
 //
-// Invariant: no spare outlives the content that it is a copy of. It has the name under which
-// Replace writes the next one, so that a release that knows no spares uses it up, too.
+// Invariant: a backup never outlives the content that it is a copy of. The backup has the name that
+// Replace uses for its temporary file. A release that does not know about backups therefore also
+// destroys the backup when it replaces the file.
 
-// maxStateFileSize bounds a note whose reader's limit is not known, in bytes.
+// maxStateFileSize is the size limit in bytes for a state file whose reader's own limit is not
+// known.
 const maxStateFileSize = 32 << 20
 
 func backupPath(path string) string { return path + statedir.SuffixNew }
 
-// WriteWithBackup is Replace for a note, which gets a spare if there is room for one.
+// WriteWithBackup is like [Replace] for a state file, but also writes a checksummed backup copy if
+// there is space for one.
 func WriteWithBackup(path string, content []byte) error {
 	if err := Replace(path, content); err != nil {
 		return err
 	}
-	_ = writeBackup(path, content) // the note is kept, and half a spare counts as none
+	_ = writeBackup(path, content) // the file itself is written, and a partial backup is ignored
 	return nil
 }
 
-// ReadWithBackup is Read for a note: what its spare has, else what it has itself. A note that is missing is missing.
+// ReadWithBackup is like [Read] for a state file. It returns the content of the backup copy if that
+// is intact, and otherwise the content of the file itself. A missing file is reported as missing
+// even if it has a backup.
 func ReadWithBackup(path string, limit int64) ([]byte, error) {
 	if b, ok := ReadVerified(path, limit); ok {
 		return b, nil
@@ -42,7 +48,9 @@ func ReadWithBackup(path string, limit int64) ([]byte, error) {
 	return Read(path, limit)
 }
 
-// ReadVerified is Kept for a note that had better be forgotten than be wrong: false without a whole spare.
+// ReadVerified reads a state file from its checksummed backup copy. It returns false if the file is
+// missing, or if the copy is missing or corrupt. Use it instead of [ReadWithBackup] if losing the
+// content is better than reading wrong content.
 func ReadVerified(path string, limit int64) (content []byte, ok bool) {
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		return nil, false
@@ -50,7 +58,7 @@ func ReadVerified(path string, limit int64) (content []byte, ok bool) {
 	return readBackup(path, limit)
 }
 
-// RemoveWithBackup is Remove for a note and its spare.
+// RemoveWithBackup is like [Remove], but removes both a state file and its backup copy.
 func RemoveWithBackup(path string) error {
 	if err := Remove(backupPath(path)); err != nil {
 		return err
@@ -71,7 +79,8 @@ func readBackup(path string, limit int64) (content []byte, ok bool) {
 	return b[sha256.Size:], true
 }
 
-// writeInPlace is for one of two files that make each other good, should the power go.
+// writeInPlace overwrites a file durably but not atomically. It is meant for a state file or its
+// backup, each of which can be repaired from the other after a power cut.
 func writeInPlace(path string, content []byte) error {
 	if err := writeAndSync(path, content); err != nil {
 		return err
@@ -79,8 +88,9 @@ func writeInPlace(path string, content []byte) error {
 	return SyncDir(filepath.Dir(path))
 }
 
-// RepairStateFiles makes the notes of a state directory what their spares say, and returns those that
-// were not. It goes on after an error. Nobody may write a note meanwhile.
+// RepairStateFiles restores the state files in the state directory dir from their backup copies,
+// and returns the names of those that it had to repair. It continues after an error. No state file
+// may be written while it runs.
 func RepairStateFiles(dir string) (repaired []string, err error) {
 	for _, k := range statedir.Kinds() {
 		for _, name := range stateFileNames(dir, k) {
@@ -95,13 +105,14 @@ func RepairStateFiles(dir string) (repaired []string, err error) {
 	return repaired, err
 }
 
-// stateFileNames returns the names of the notes of a kind at which to look; they need not be there.
+// stateFileNames returns the names of the state files of kind k that have to be checked. The files
+// do not necessarily exist.
 func stateFileNames(dir string, k statedir.Kind) (names []string) {
 	switch k.Backup {
 	case statedir.BackedUpPermanent:
 		return []string{k.Pattern}
 	case statedir.BackedUpRemovable:
-		backups, _ := fs.Glob(os.DirFS(dir), backupPath(k.Pattern)) // the patterns are good ones
+		backups, _ := fs.Glob(os.DirFS(dir), backupPath(k.Pattern)) // the patterns are valid
 		for _, backup := range backups {
 			names = append(names, strings.TrimSuffix(backup, statedir.SuffixNew))
 		}
@@ -109,11 +120,13 @@ func stateFileNames(dir string, k statedir.Kind) (names []string) {
 	return names
 }
 
+// repairFile reconciles one state file with its backup copy, and reports whether it had to rewrite
+// the state file.
 func repairFile(path string, policy statedir.BackupPolicy) (repaired bool, err error) {
 	current, readErr := Read(path, maxStateFileSize)
 	want, hasBackup := readBackup(path, maxStateFileSize)
 	switch {
-	case policy == statedir.BackedUpRemovable && errors.Is(readErr, fs.ErrNotExist): // a release without spares may have removed it
+	case policy == statedir.BackedUpRemovable && errors.Is(readErr, fs.ErrNotExist): // a release without backups may have removed the file
 		return false, Remove(backupPath(path))
 	case hasBackup && (readErr != nil || !bytes.Equal(current, want)):
 		return true, writeInPlace(path, want)

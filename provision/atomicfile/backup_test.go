@@ -17,7 +17,8 @@ func must(t testing.TB, err error) {
 	}
 }
 
-// Whatever one of the two files has, the note reads as it was kept, and both are whole after a start.
+// However one of the two files is corrupted, the state file reads as it was written. Both files are
+// intact after the repair that runs at startup.
 func FuzzOneOfTwoIsDamaged(f *testing.F) {
 	for _, damage := range []string{"", "of", "ofg\n", "on\n", string(make([]byte, 36))} {
 		f.Add([]byte(damage), true)

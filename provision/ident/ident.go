@@ -1,5 +1,6 @@
-// Package ident is the vocabulary of who is who: boxes, houses, circles,
-// accounts, shards, and the Ed25519 keys that prove them. It imports nothing of ours.
+// Package ident defines the identifiers of boxes, houses, circles, accounts, shards and replicas,
+// and the Ed25519 keys that authenticate boxes and keepers. A shard is one raft group with its
+// data, and a replica is one box's copy of a shard. The package imports no other redhen package.
 package ident
 
 import (
@@ -15,24 +16,24 @@ import (
 	"github.com/mr-tron/base58"
 )
 
-// BoxID names one box: the libp2p peer ID of its Ed25519 key in base58
-// ("12D3KooW…"), so the public key can be read from the name. The zero value names none.
+// BoxID identifies a box. It is the libp2p peer ID of the box's Ed25519 key in base58
+// ("12D3KooW…"), so the public key can be extracted from it. The zero value identifies no box.
 type BoxID string
 
-// peerIDPrefix is what every Ed25519 peer ID begins with: identity multihash of
-// 36 bytes that hold the protobuf {Type: Ed25519, Data: 32 bytes}
-// (libp2p specs, peer-ids).
+// peerIDPrefix is the prefix of every Ed25519 peer ID. Such an ID is an identity multihash of 36
+// bytes that hold the protobuf {Type: Ed25519, Data: 32 bytes} (libp2p specs, peer-ids).
 var peerIDPrefix = [...]byte{0x00, 0x24, 0x08, 0x01, 0x12, 0x20}
 
-// ErrInvalidBoxID says that a text or key is no BoxID of an Ed25519 key.
+// ErrInvalidBoxID is returned for a string or key that is not the BoxID of an Ed25519 key.
 var ErrInvalidBoxID = errors.New("not the name of a box")
 
-// BoxIDFromPublicKey returns the BoxID of a public key of ed25519.PublicKeySize bytes.
+// BoxIDFromPublicKey returns the BoxID of pub, which must be ed25519.PublicKeySize bytes long.
 func BoxIDFromPublicKey(pub ed25519.PublicKey) BoxID {
 	return BoxID(base58.Encode(append(peerIDPrefix[:], pub...)))
 }
 
-// ParseBoxID checks that s is the name of an Ed25519 key.
+// ParseBoxID returns s as a BoxID if it is the peer ID of an Ed25519 key, and ErrInvalidBoxID
+// otherwise.
 func ParseBoxID(s string) (BoxID, error) {
 	id := BoxID(s)
 	if id.PublicKey() == nil {
@@ -41,7 +42,7 @@ func ParseBoxID(s string) (BoxID, error) {
 	return id, nil
 }
 
-// PublicKey returns the key in the name, nil when the name is not valid.
+// PublicKey returns the public key that is encoded in the ID, or nil if the ID is invalid.
 func (b BoxID) PublicKey() ed25519.PublicKey {
 	if len(b) > 64 {
 		return nil
@@ -54,23 +55,26 @@ func (b BoxID) PublicKey() ed25519.PublicKey {
 	return raw[len(peerIDPrefix):]
 }
 
-// Short returns the last eight characters, for logs and lists.
+// Short returns the last eight characters of the ID, for logs and lists.
 func (b BoxID) Short() string { return string(b[max(0, len(b)-8):]) }
 
-// HouseID names a house, the failure domain: boxes that would burn together.
-// It is 16 lower-case hex digits, drawn when the house is first named.
+// HouseID identifies a house. A house is a failure domain: a set of boxes that one fire would
+// destroy together. The ID consists of 16 lower-case hex digits and is generated randomly when the
+// house is first named.
 type HouseID string
 
-// CircleID names a circle: 32 lower-case hex digits, the start of the SHA-256 of its founding change.
+// CircleID identifies a circle. It consists of the first 32 lower-case hex digits of the SHA-256 of
+// the roster change that founded the circle.
 type CircleID string
 
-// AccountID names a person: 16 lower-case hex digits. It never changes; the person's name may.
+// AccountID identifies a user. It consists of 16 lower-case hex digits and never changes, even if
+// the user's name does.
 type AccountID string
 
-// NewHouseID draws a HouseID.
+// NewHouseID returns a random HouseID.
 func NewHouseID() HouseID { return HouseID(randomHex(8)) }
 
-// NewAccountID draws an AccountID.
+// NewAccountID returns a random AccountID.
 func NewAccountID() AccountID { return AccountID(randomHex(8)) }
 
 func randomHex(n int) string {
@@ -79,14 +83,15 @@ func randomHex(n int) string {
 	return hex.EncodeToString(b)
 }
 
-// ShardID names one shard: one raft group and its data, which is one space or the
-// circle shard. It prints as 16 hex digits.
+// ShardID identifies a shard, which is one raft group with its data. A shard holds either one space
+// (a tree of files) or the circle state. The ID prints as 16 hex digits.
 type ShardID uint64
 
-// CircleShard is the shard that holds the directory. Every circle has exactly one.
+// CircleShard is the ID of the shard that holds the circle state. Every circle has exactly one such
+// shard.
 const CircleShard ShardID = 1
 
-// NewShardID draws the ID of a new space; never zero, never CircleShard.
+// NewShardID returns a random ID for a new space. The ID is never zero and never CircleShard.
 func NewShardID() ShardID {
 	for {
 		var b [8]byte
@@ -97,10 +102,10 @@ func NewShardID() ShardID {
 	}
 }
 
-// String returns 16 lower-case hex digits.
+// String returns the ID as 16 lower-case hex digits.
 func (s ShardID) String() string { return fmt.Sprintf("%016x", uint64(s)) }
 
-// ParseShardID reads what String wrote.
+// ParseShardID parses the output of [ShardID.String].
 func ParseShardID(s string) (ShardID, error) {
 	b, err := hex.DecodeString(s)
 	if err != nil || len(b) != 8 || strings.ToLower(s) != s {
@@ -109,15 +114,15 @@ func ParseShardID(s string) (ShardID, error) {
 	return ShardID(binary.BigEndian.Uint64(b)), nil
 }
 
-// ReplicaID numbers one replica of a shard; raft's node ID. It is never reused
-// within a shard; zero names none.
+// ReplicaID identifies one replica of a shard and serves as its raft node ID. It is never reused
+// within a shard. Zero identifies no replica.
 type ReplicaID uint64
 
-// Key is an Ed25519 private key of a box or a keeper. It prints as its public
-// half; only Seed gives the secret away.
+// Key is the Ed25519 private key of a box or a keeper. Printing it shows only public information.
+// Only Seed exposes the secret.
 type Key struct{ private ed25519.PrivateKey }
 
-// NewKey draws a key from r (crypto/rand when nil).
+// NewKey generates a key with randomness from r, or from crypto/rand if r is nil.
 func NewKey(r io.Reader) (Key, error) {
 	if r == nil {
 		r = rand.Reader
@@ -129,7 +134,7 @@ func NewKey(r io.Reader) (Key, error) {
 	return Key{ed25519.NewKeyFromSeed(seed[:])}, nil
 }
 
-// KeyFromSeed returns the key of a 32-byte seed.
+// KeyFromSeed derives a key from a 32-byte seed.
 func KeyFromSeed(seed []byte) (Key, error) {
 	if len(seed) != ed25519.SeedSize {
 		return Key{}, fmt.Errorf("key seed of %d bytes: want %d", len(seed), ed25519.SeedSize)
@@ -137,26 +142,26 @@ func KeyFromSeed(seed []byte) (Key, error) {
 	return Key{ed25519.NewKeyFromSeed(seed)}, nil
 }
 
-// IsZero reports whether the key is missing.
+// IsZero reports whether k is the zero value, which holds no key.
 func (k Key) IsZero() bool { return k.private == nil }
 
-// Public returns the public half.
+// Public returns the public key.
 func (k Key) Public() ed25519.PublicKey { return k.private.Public().(ed25519.PublicKey) }
 
-// BoxID returns the name of the box whose key this is.
+// BoxID returns the ID of the box that has this key.
 func (k Key) BoxID() BoxID { return BoxIDFromPublicKey(k.Public()) }
 
-// Seed returns the 32 secret bytes. Callers store or seal them and nothing else.
+// Seed returns the 32 secret bytes of the key. Callers may only store or encrypt them.
 func (k Key) Seed() []byte { return k.private.Seed() }
 
-// Sign signs the message under a purpose, so that a signature made for one use
-// is worth nothing for another: Ed25519 over purpose, a zero byte, message.
+// Sign signs message for one purpose, so that the signature is not valid for any other purpose
+// (domain separation). The result is the Ed25519 signature of purpose, a zero byte and message.
 func (k Key) Sign(purpose string, message []byte) []byte {
 	return ed25519.Sign(k.private, signingInput(purpose, message))
 }
 
-// Verify reports whether sig is pub's signature of message under purpose. Any
-// length of pub and sig is safe.
+// Verify reports whether sig is a valid signature of message by pub for the given purpose. It is
+// safe to call with pub and sig of any length.
 func Verify(pub ed25519.PublicKey, purpose string, message, sig []byte) bool {
 	return len(pub) == ed25519.PublicKeySize && ed25519.Verify(pub, signingInput(purpose, message), sig)
 }
@@ -167,7 +172,7 @@ func signingInput(purpose string, message []byte) []byte {
 	return append(b, message...)
 }
 
-// Format prints the public half only, whatever the verb.
+// Format implements fmt.Formatter. For every verb it prints only the short box ID, which is public.
 func (k Key) Format(f fmt.State, _ rune) {
 	if k.IsZero() {
 		fmt.Fprint(f, "no key")

@@ -17,7 +17,7 @@ func testKey(t *testing.T, b byte) Key {
 	return k
 }
 
-// The golden name was computed by go-libp2p's peer.IDFromPublicKey for the same key.
+// The golden ID was computed with go-libp2p's peer.IDFromPublicKey for the same key.
 func TestBoxID_EqualsLibp2pPeerID(t *testing.T) {
 	k := testKey(t, 1)
 	const want = "12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5"

@@ -17,29 +17,30 @@ import (
 	"redhen/provision/p2p/relayauth"
 )
 
-// accessPolicy decides who may connect: the one place that the connection gater, the
-// stream handlers and the relay read.
-//   - Members come and go as they like.
-//   - Departed boxes left the circle and may come home: they may connect, and use
-//     protocols for Departed.
-//   - Partners are boxes that we dial to pair with, and their relay.
-//   - Strangers may connect only while the door is open here, or at a member that
-//     they may want to reach through us.
+// accessPolicy decides which peers may connect. It is the single source of that decision for the
+// connection gater, the stream handlers and the relay.
+//
+//   - Members may always connect.
+//   - Departed boxes have left the circle and may want to rejoin. They may connect and use
+//     protocols registered with [AllowDeparted].
+//   - Pairing partners are the boxes that this box dials for pairing, and their relays.
+//   - Unknown peers may connect only while a pairing window is open, either on this box or on a
+//     member that they may want to reach through this box.
 type accessPolicy struct {
 	self             ident.BoxID
-	tenants          *relayauth.Registry                            // nil: this is no relay that is rented
-	memberWindowOpen func(isMember ident.BoxID, now time.Time) bool // is that member's door open?
-	onRejected       func(ident.BoxID)                              // hears of those who came and were refused
-	handlersReady    atomic.Bool                                    // the handlers are in place
+	tenants          *relayauth.Registry                            // nil unless this host is a rented relay
+	memberWindowOpen func(isMember ident.BoxID, now time.Time) bool // checks a member's pairing window
+	onRejected       func(ident.BoxID)                              // called for each refused inbound peer
+	handlersReady    atomic.Bool                                    // true once the stream handlers are installed
 
 	mu              sync.Mutex
 	members         map[ident.BoxID]bool
 	departed        map[ident.BoxID]bool
 	pairingPartners map[ident.BoxID]bool
 	rentedRelays    map[ident.BoxID]bool // relays that belong to no circle
-	publicRelays    map[ident.BoxID]bool // strangers that relay for a moment: they may connect, no more
-	pairingUntil    time.Time            // open until
-	outageUntil     time.Time            // plays dead until
+	publicRelays    map[ident.BoxID]bool // temporary public relays; they may only connect
+	pairingUntil    time.Time            // end of the pairing window
+	outageUntil     time.Time            // end of the simulated outage
 }
 
 var (
@@ -61,7 +62,7 @@ func (g *accessPolicy) isMember(b ident.BoxID) bool {
 	return g.members[b]
 }
 
-// isMemberOrPartner reports whether b is a member or a partner: whom we may dial.
+// isMemberOrPartner reports whether b is a member or a pairing partner. The host may dial both.
 func (g *accessPolicy) isMemberOrPartner(b ident.BoxID) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -74,7 +75,8 @@ func (g *accessPolicy) isPairingWindowOpen() bool {
 	return time.Now().Before(g.pairingUntil)
 }
 
-// isAnyPairingWindowOpen reports whether a stranger may be on the way to us or through us.
+// isAnyPairingWindowOpen reports whether this box or any member has an open pairing window. An
+// unknown peer may then want to connect to this box or through it.
 func (g *accessPolicy) isAnyPairingWindowOpen() bool {
 	g.mu.Lock()
 	now := time.Now()
@@ -90,7 +92,7 @@ func (g *accessPolicy) isAnyPairingWindowOpen() bool {
 	return open
 }
 
-// canOpenStream reports whether b may open a stream of a protocol.
+// canOpenStream reports whether b may open a stream for a protocol with the given access level.
 func (g *accessPolicy) canOpenStream(b ident.BoxID, access Access) bool {
 	if g.isSimulatingOutage() {
 		return false
@@ -116,24 +118,25 @@ func (g *accessPolicy) isDeparted(b ident.BoxID) bool {
 	return g.departed[b]
 }
 
-// canStayConnected reports whether a connection with b may exist.
+// canStayConnected reports whether a connection to b is allowed to exist.
 func (g *accessPolicy) canStayConnected(b ident.BoxID) bool {
 	return !g.isSimulatingOutage() && (g.isMemberOrPartner(b) || g.isDeparted(b) || g.isPublicRelay(b) || g.isRentedRelay(b) || g.tenants != nil || g.isAnyPairingWindowOpen())
 }
 
-// InterceptPeerDial lets the host dial members, partners and those that left, and punch towards a
-// stranger who came through the open door.
+// InterceptPeerDial allows dials to members, pairing partners, departed boxes, and public and
+// rented relays. While the pairing window is open it allows any peer, so that the host can
+// hole-punch to an unknown peer that has connected.
 func (g *accessPolicy) InterceptPeerDial(p peer.ID) bool {
 	return !g.isSimulatingOutage() && (g.isMemberOrPartner(toBoxID(p)) || g.isDeparted(toBoxID(p)) || g.isPublicRelay(toBoxID(p)) || g.isRentedRelay(toBoxID(p)) || g.isPairingWindowOpen())
 }
 
-// InterceptAddrDial judges as InterceptPeerDial does.
+// InterceptAddrDial applies the same rule as InterceptPeerDial.
 func (g *accessPolicy) InterceptAddrDial(p peer.ID, _ ma.Multiaddr) bool {
 	return g.InterceptPeerDial(p)
 }
 
-// InterceptAccept refuses before the handshake when nobody at all is expected, and as
-// long as there is nothing to meet: who came then would find no protocol.
+// InterceptAccept refuses a connection before the handshake if no peer at all is expected. It also
+// refuses connections until the handlers are installed, because the peer would find no protocols.
 func (g *accessPolicy) InterceptAccept(network.ConnMultiaddrs) bool {
 	if !g.handlersReady.Load() {
 		return false
@@ -144,7 +147,7 @@ func (g *accessPolicy) InterceptAccept(network.ConnMultiaddrs) bool {
 	return !g.isSimulatingOutage() && (expectsPeers || g.tenants != nil || g.isAnyPairingWindowOpen())
 }
 
-// InterceptSecured refuses strangers once the handshake has told their name.
+// InterceptSecured refuses unknown peers once the handshake has revealed their peer ID.
 func (g *accessPolicy) InterceptSecured(dir network.Direction, p peer.ID, _ network.ConnMultiaddrs) bool {
 	allowed := g.canStayConnected(toBoxID(p))
 	if !allowed && !g.isSimulatingOutage() && dir == network.DirInbound {
@@ -153,23 +156,26 @@ func (g *accessPolicy) InterceptSecured(dir network.Direction, p peer.ID, _ netw
 	return allowed
 }
 
-// InterceptUpgraded allows: the name was judged by InterceptSecured.
+// InterceptUpgraded allows every connection, because InterceptSecured has already checked the peer
+// ID.
 func (g *accessPolicy) InterceptUpgraded(network.Conn) (bool, control.DisconnectReason) {
 	return true, 0
 }
 
-// AllowReserve lets members be reached through us.
+// AllowReserve allows members, and the tenants of a rented relay, to make relay reservations on
+// this host.
 func (g *accessPolicy) AllowReserve(p peer.ID, _ ma.Multiaddr) bool {
 	return !g.isSimulatingOutage() && (g.isMember(toBoxID(p)) || g.tenants.IsTenant(toBoxID(p)))
 }
 
-// AllowConnect lets members reach members through us, and strangers those members whose door is open.
+// AllowConnect allows relayed connections between members, and from unknown peers to a member whose
+// pairing window is open. On a rented relay it allows connections within a tenant circle.
 func (g *accessPolicy) AllowConnect(src peer.ID, _ ma.Multiaddr, dest peer.ID) bool {
 	s, d := toBoxID(src), toBoxID(dest)
 	return !g.isSimulatingOutage() && (g.isMember(d) && (g.isMember(s) || g.memberWindowOpen(d, time.Now())) || g.tenants.AllowCircuit(s, d, time.Now()))
 }
 
-// setMembers replaces the members and returns those that are gone and those that are new.
+// setMembers replaces the set of members and returns the boxes that were removed and added.
 func (g *accessPolicy) setMembers(members []ident.BoxID) (removed, added []ident.BoxID) {
 	next := make(map[ident.BoxID]bool, len(members))
 	for _, m := range members {
@@ -200,7 +206,7 @@ func (g *accessPolicy) isRentedRelay(b ident.BoxID) bool {
 	return g.rentedRelays[b]
 }
 
-// setRentedRelays replaces the relays that belong to no circle.
+// setRentedRelays replaces the set of rented relays, which belong to no circle.
 func (g *accessPolicy) setRentedRelays(relays []addrbook.RentedRelay) {
 	set := make(map[ident.BoxID]bool, len(relays))
 	for _, r := range relays {
@@ -223,7 +229,7 @@ func (g *accessPolicy) addPublicRelay(b ident.BoxID) {
 	g.mu.Unlock()
 }
 
-// setPublicRelays replaces the strangers that relay.
+// setPublicRelays replaces the set of public DHT peers that are in use as relays.
 func (g *accessPolicy) setPublicRelays(set map[ident.BoxID]bool) {
 	if set == nil {
 		set = map[ident.BoxID]bool{}

@@ -21,14 +21,15 @@ func newTestPeer(t *testing.T) (ident.BoxID, peer.ID) {
 	return box, p
 }
 
-// The whole table of who may do what.
+// TestAccessPolicy_PermissionMatrix checks what members, pairing partners and unknown peers may do
+// in each state of the pairing windows.
 func TestAccessPolicy_PermissionMatrix(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		self, selfPeer := newTestPeer(t)
 		member, memberPeer := newTestPeer(t)
 		partner, partnerPeer := newTestPeer(t)
 		stranger, strangerPeer := newTestPeer(t)
-		open := false // the member's door
+		open := false // whether the member's pairing window is open
 		g := newAccessPolicy(self)
 		g.memberWindowOpen = func(b ident.BoxID, _ time.Time) bool { return open && b == member }
 		check := func(when, what string, got, want bool) {

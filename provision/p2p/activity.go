@@ -7,14 +7,16 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 )
 
-// A connection on which something comes with every beat needs no beats of ours to be known alive. Counted in beats:
+// A connection that receives data in every heartbeat interval is known to be alive, so most of its
+// heartbeats can be skipped. These constants are measured in heartbeat intervals.
 const (
-	warmupHeartbeats = 10 // a new connection has them all the same, until its round trip is known
-	maxHeartbeatGap  = 30 // and any has one so often: our address may have changed
-	forcedHeartbeats = 5  // for which Measure holds
+	warmupHeartbeats = 10 // a new connection skips none, so that its RTT is measured
+	maxHeartbeatGap  = 30 // longest gap, to detect a change of our address
+	forcedHeartbeats = 5  // how long [Host.ForceHeartbeats] stays in effect
 )
 
-// RecordActivity notes that something came on a stream. Who calls it at least once a beat spares the connection most of its beats.
+// RecordActivity records that data arrived on a stream. If it is called at least once per heartbeat
+// interval, the stream's connection skips most of its heartbeats.
 func (h *Host) RecordActivity(s Stream) {
 	ns, ok := s.(network.Stream)
 	if !ok {
@@ -27,14 +29,16 @@ func (h *Host) RecordActivity(s Stream) {
 	}
 }
 
-// ForceHeartbeats spares no connection its next few beats, so that round trips and our own address are fresh.
+// ForceHeartbeats makes all connections send their next few heartbeats without skipping any. This
+// refreshes the round-trip times and the observed address of this box.
 func (h *Host) ForceHeartbeats() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.heartbeatsForcedAt = time.Now()
 }
 
-// waitForNextHeartbeat waits until the next beat on a connection is due; it reports false when ctx ended first.
+// waitForNextHeartbeat waits until the next heartbeat on a connection is due. It returns false if
+// ctx is done first.
 func (h *Host) waitForNextHeartbeat(ctx context.Context, st *connState) bool {
 	last := time.Now()
 	for wait, skipped := h.cfg.HeartbeatInterval, false; sleepCtx(ctx, wait); skipped = true {
@@ -43,7 +47,7 @@ func (h *Host) waitForNextHeartbeat(ctx context.Context, st *connState) bool {
 		forced := time.Since(h.heartbeatsForcedAt) < forcedHeartbeats*h.cfg.HeartbeatInterval || time.Since(st.startedAt) < warmupHeartbeats*h.cfg.HeartbeatInterval
 		h.mu.Unlock()
 		if wait <= 0 && skipped {
-			h.ForceHeartbeats() // it may be our own line that has changed
+			h.ForceHeartbeats() // the connection fell silent; our own uplink may have changed
 		}
 		if wait <= 0 || forced || time.Since(last) >= maxHeartbeatGap*h.cfg.HeartbeatInterval {
 			return true

@@ -17,24 +17,26 @@ import (
 	"redhen/provision/p2p/netaddr"
 )
 
-// isDirect reports whether the connection does not pass a relay.
+// isDirect reports whether the connection does not go through a relay.
 func isDirect(c network.Conn) bool {
 	_, err := c.RemoteMultiaddr().ValueForProtocol(ma.P_CIRCUIT)
 	return err != nil
 }
 
-// relayDialDelay is the start that direct dials get before those through relays: a link is
-// there at once, and becomes direct beside it. A relay that is itself to be dialled is
-// dialled by QUIC first: over TCP it cannot tell us our address, and nobody could punch.
+// These delays are the head start that direct dials get over dials through relays. They are short,
+// so that a link exists quickly and is then upgraded to a direct connection. If the relay itself
+// must be dialled first, QUIC is tried before TCP: over TCP the relay cannot tell this box its
+// public address, and hole punching would be impossible.
 //
-// A relay that is to be dialled first gets less of a wait, since that dial takes time itself.
+// The delay is shorter for a relay that must be dialled first, because that dial takes time too.
 const (
 	relayDialDelay            = 250 * time.Millisecond
 	unconnectedRelayDialDelay = 100 * time.Millisecond
 )
 
-// rankDialAddrs orders dials. On the local network TCP goes first, since it costs a quarter
-// of QUIC's CPU there; elsewhere QUIC does, since it passes NATs. Relays come last.
+// rankDialAddrs assigns a dial delay to each address. On the local network TCP is tried first,
+// because it uses a quarter of the CPU time of QUIC there. Elsewhere QUIC is tried first, because
+// it traverses NATs. Relay addresses are tried last.
 func rankDialAddrs(addrs []ma.Multiaddr) []network.AddrDelay {
 	var localAddrs, remoteAddrs []ma.Multiaddr
 	for _, a := range addrs {
@@ -67,9 +69,9 @@ func rankDialAddrs(addrs []ma.Multiaddr) []network.AddrDelay {
 	return out
 }
 
-// Addrs returns the addresses at which this box may be reached, best known first:
-// those where a member reached us from outside, other public ones, then those of the
-// local network. TCP and QUIC share each port.
+// Addrs returns the addresses at which this box may be reachable, best first: addresses that a
+// member confirmed by dial-back, then other public addresses, then local network addresses. Each
+// port serves both TCP and QUIC.
 func (h *Host) Addrs() []netip.AddrPort {
 	var out []netip.AddrPort
 	all, ok := h.libp2pHost.(interface{ AllAddrs() []ma.Multiaddr })
@@ -95,6 +97,8 @@ func (h *Host) Addrs() []netip.AddrPort {
 	return slices.Compact(out)
 }
 
+// addrSortKey returns the sort key of an address: 0 for public, 1 for local network and 2 for
+// loopback.
 func addrSortKey(a netip.Addr) int {
 	switch {
 	case netaddr.IsPublic(a):
@@ -105,8 +109,8 @@ func addrSortKey(a netip.Addr) int {
 	return 1
 }
 
-// topObservedAddrs returns our public QUIC addresses as others see them, at most three,
-// the most often seen first. (Behind a symmetric NAT every box sees another one.)
+// topObservedAddrs returns up to three public QUIC addresses of this box as observed by peers, the
+// most frequently observed first. Behind a symmetric NAT, every peer observes a different address.
 func (h *Host) topObservedAddrs() []netip.AddrPort {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -116,7 +120,7 @@ func (h *Host) topObservedAddrs() []netip.AddrPort {
 	return out[:min(len(out), 3)]
 }
 
-// holePunchAddrs is where others should punch towards.
+// holePunchAddrs returns the public QUIC addresses that peers should use for hole punching.
 func (h *Host) holePunchAddrs() []ma.Multiaddr {
 	var out []ma.Multiaddr
 	for _, a := range h.Addrs() {
@@ -127,14 +131,14 @@ func (h *Host) holePunchAddrs() []ma.Multiaddr {
 	return out
 }
 
-// MemberRelays returns the boxes through which this box can be reached now.
+// MemberRelays returns the members at which this box currently holds a relay reservation.
 func (h *Host) MemberRelays() []ident.BoxID {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.Sorted(maps.Keys(h.relayReservations))
 }
 
-// AddrsOf returns the addresses at which a box was last heard of.
+// AddrsOf returns the last known addresses of a box, from its signed address record and from hints.
 func (h *Host) AddrsOf(box ident.BoxID) []netip.AddrPort {
 	if box == h.self {
 		return h.Addrs()
@@ -147,8 +151,8 @@ func (h *Host) AddrsOf(box ident.BoxID) []netip.AddrPort {
 	return slices.Compact(out)
 }
 
-// AddAddrHints tells where a box may be, without proof: from a ticket, a welcome or mDNS.
-// The last eight such hints are kept for each box, in memory.
+// AddAddrHints records unverified addresses for a box, for example from a ticket, the welcome
+// message of pairing, or mDNS. The host keeps the last eight hints for each box in memory.
 func (h *Host) AddAddrHints(box ident.BoxID, addrs ...netip.AddrPort) {
 	h.mu.Lock()
 	hints := h.addrHints[box]
@@ -165,9 +169,10 @@ func (h *Host) AddAddrHints(box ident.BoxID, addrs ...netip.AddrPort) {
 	}
 }
 
-// runRecordPublisher signs a new record whenever our addresses change, and saves the book.
+// runRecordPublisher signs a new address record whenever the addresses of this box change, and
+// saves the address book. It runs until ctx is done.
 func (h *Host) runRecordPublisher(ctx context.Context) {
-	const pollInterval = 15 * time.Second // for changes of the machine's own addresses; the rest pokes
+	const pollInterval = 15 * time.Second // detects interface changes; other changes are signalled
 	var lastSaved time.Time
 	for {
 		h.startHolePunching()
@@ -176,7 +181,7 @@ func (h *Host) runRecordPublisher(ctx context.Context) {
 			h.notifyChanged()
 			trySignal(h.reachabilitySignal)
 		}
-		ended := ctx.Err() != nil // asked once: what comes before the end is saved
+		ended := ctx.Err() != nil // read once, so that all changes before shutdown are saved
 		if h.addrBook.TimeUntilSave(lastSaved) == 0 || ended {
 			lastSaved = time.Now()
 			if err := h.addrBook.Save(); err != nil {

@@ -10,7 +10,9 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 )
 
-// On the local network TCP costs a quarter of QUIC's CPU; QUIC passes NATs.
+// TestRankDialAddrs_OrdersByNetworkAndTransport checks the dial order. TCP comes first on the local
+// network, where it uses a quarter of the CPU time of QUIC. QUIC comes first elsewhere, because it
+// traverses NATs.
 func TestRankDialAddrs_OrdersByNetworkAndTransport(t *testing.T) {
 	const relay = "/p2p/12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5/p2p-circuit"
 	var all []ma.Multiaddr
@@ -85,7 +87,8 @@ func TestAddrHints_AreBoundedAndIgnoreUnknownPeers(t *testing.T) {
 	}
 }
 
-// An address that a connection did not begin with means that ours has changed.
+// TestHeartbeat_DetectsOwnAddressChange checks that a change of the observed public address on a
+// connection is reported as a change of this box's address.
 func TestHeartbeat_DetectsOwnAddressChange(t *testing.T) {
 	h := newTestHost(t, Config{})
 	st := &connState{}

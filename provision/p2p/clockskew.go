@@ -26,23 +26,25 @@ import (
 	"redhen/provision/ident"
 )
 
-// A board without a clock chip starts in the past, and its friends are those who can tell it
-// the time: so no link may depend on that. A box is known by its key, and signs its
-// certificate itself, so that the dates in it prove nothing. libp2p checks them all the same.
+// A board without a real-time clock boots with a date in the past and learns the time from the
+// other boxes. Connections must therefore work with a wrong clock. A box is identified by its key
+// and uses a self-signed certificate, so the certificate's validity dates prove nothing. libp2p
+// checks them anyway.
 
-// clockIndependentSecurity secures TCP and what passes relays: by Noise, which knows no dates, and with boxes
-// of the first release by TLS.
+// clockIndependentSecurity configures the security protocols for TCP and relayed connections. It
+// prefers Noise, which involves no dates, and offers TLS for boxes that run the first release.
 func clockIndependentSecurity(c *libp2p.Config) error {
 	return c.Apply(libp2p.Security(noise.ID, noise.New), libp2p.Security(libp2ptls.ID, libp2ptls.New))
 }
 
-// newClockIndependentQUIC makes libp2p's QUIC, which has TLS alone, with a certificate that is good by any clock.
+// newClockIndependentQUIC creates the libp2p QUIC transport. QUIC supports only TLS, so the
+// transport uses a certificate that is valid whatever a peer's clock shows.
 func newClockIndependentQUIC(key crypto.PrivKey, cm *quicreuse.ConnManager, psk pnet.PSK, gater connmgr.ConnectionGater, limits network.ResourceManager) (transport.Transport, error) {
 	return libp2pquic.NewTransport(key, cm, psk, gater, limits, libp2pquic.WithTLSIdentityOption(libp2ptls.WithCertTemplate(nonExpiringCertTemplate())))
 }
 
-// nonExpiringCertTemplate is what a certificate says beside its key: as libp2p has it, but that it was good
-// when computers began to count, and that it does not end (RFC 5280, 4.1.2.5).
+// nonExpiringCertTemplate returns the template for the TLS certificate. It matches the libp2p
+// default, except that it is valid from the Unix epoch and never expires (RFC 5280, 4.1.2.5).
 func nonExpiringCertTemplate() *x509.Certificate {
 	return &x509.Certificate{
 		SerialNumber: big.NewInt(1 + rand.Int64N(1<<62)),
@@ -52,11 +54,13 @@ func nonExpiringCertTemplate() *x509.Certificate {
 	}
 }
 
-// reservationTTL is how long relays keep a reservation.
+// reservationTTL is how long a relay keeps a reservation.
 const reservationTTL = time.Hour
 
-// requestReservation asks a relay to pass callers on, and returns until when it does by our clock. The relay
-// names the end by its own: libp2p reports an error when that seems past, but the place is kept.
+// requestReservation requests a relay reservation and returns its expiry time according to the
+// local clock. The relay reports the expiry according to its own clock. If that time appears to be
+// in the past, libp2p returns an error although the relay keeps the reservation, so that error is
+// ignored.
 func (h *Host) requestReservation(ctx context.Context, relay peer.AddrInfo) (until time.Time, err error) {
 	_, err = client.Reserve(ctx, h.libp2pHost, relay)
 	if reservationErr, _ := errors.AsType[client.ReservationError](err); err != nil && !strings.Contains(reservationErr.Reason, "expiration date in the past") {
@@ -65,8 +69,9 @@ func (h *Host) requestReservation(ctx context.Context, relay peer.AddrInfo) (unt
 	return time.Now().Add(reservationTTL), nil
 }
 
-// hasOpenPairingWindow reports whether a member lets strangers in. One that is linked tells when it shuts its
-// door, so the date, which is by its clock, counts only while it is not.
+// hasOpenPairingWindow reports whether a member accepts unknown peers for pairing. A connected
+// member announces when it closes its pairing window. The deadline in its record comes from the
+// member's own clock, so it is checked only while the member is disconnected.
 func (h *Host) hasOpenPairingWindow(box ident.BoxID, now time.Time) bool {
 	until := h.addrBook.PairingWindowEnd(box)
 	return !until.IsZero() && (now.Before(until) || h.libp2pHost.Network().Connectedness(toPeerID(box)) == network.Connected)

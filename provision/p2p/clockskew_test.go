@@ -18,9 +18,10 @@ import (
 	"redhen/provision/p2p/netaddr"
 )
 
-// TestHost_ConnectsDespiteClockSkew: a board without a clock chip starts in the past, and needs its
-// friends to be told the time. Here the friend has the computer's clock, and the box that of a
-// synctest bubble, which begins in 2000 and sleeps as long as it should; the sockets are real.
+// TestHost_ConnectsDespiteClockSkew checks that a box with a wrong clock can connect. A board
+// without a real-time clock boots in the past and learns the time from other boxes. Here the friend
+// uses the real clock. The box uses the clock of a synctest bubble, which starts in 2000 and is
+// advanced by sleeping. The sockets are real.
 func TestHost_ConnectsDespiteClockSkew(t *testing.T) {
 	friend := newTestHost(t, Config{})
 	startHost(t, friend)
@@ -37,7 +38,7 @@ func TestHost_ConnectsDespiteClockSkew(t *testing.T) {
 					time.Sleep(time.Until(clock))
 					box := newTestHost(t, Config{})
 					defer box.Close()
-					box.accessPolicy.addPairingPartner(friend.Self()) // the ticket names it
+					box.accessPolicy.addPairingPartner(friend.Self()) // as if the ticket named the friend
 					box.accessPolicy.addPairingPartner(toBoxID(other))
 					if err := greet(t, box, to, addr); err != nil {
 						t.Errorf("not linked: %v", err)
@@ -76,7 +77,9 @@ func isPeerIDMismatch(err error) bool {
 	return err != nil && strings.Contains(err.Error(), "peer id mismatch")
 }
 
-// The clocks are as above. The box is reached through its friend, by strangers while its door is open.
+// TestRelay_WorksDespiteClockSkew checks that a box with a wrong clock can reserve at a friend's
+// relay, and that the friend lets unknown peers through only while the box's pairing window is
+// open. The clocks are set up as in the previous test.
 func TestRelay_WorksDespiteClockSkew(t *testing.T) {
 	for name, clock := range map[string]time.Time{"in the year 2000": {}, "a year ahead": time.Now().AddDate(1, 0, 0)} {
 		t.Run(name, func(t *testing.T) {

@@ -19,49 +19,52 @@ import (
 	"redhen/provision/p2p/rendezvous"
 )
 
-// The last rung: while no member can be reached from outside, or an invite is out,
-// strangers of the public DHT tell where boxes are, and up to two of them pass the
-// first words. No link ever stands on a stranger: a connection through one counts as
-// none, but for pairing, and for punching a way that needs nobody.
+// The DHT fallback is the last resort for finding other boxes. It is active while no member is
+// reachable from the internet or an invitation is pending. Public DHT peers then store the
+// addresses of boxes, and up to two of them act as public relays for the first messages. A link
+// never depends on a public relay: a connection through one is used only for pairing and for hole
+// punching, and otherwise counts as no connection.
 const (
-	dhtStartupGrace       = 20 * time.Second // for a member that could be reached from outside last time
-	dhtActivePollInterval = time.Second      // while strangers are needed
-	dhtIdlePollInterval   = 10 * time.Second // while they are not
-	dhtRetryDelay         = time.Minute      // after strangers did not answer
-	minLookupInterval     = time.Second / 4  // for a box that has told nothing: it may be about to, as after a power cut in both houses
-	maxLookupInterval     = time.Minute      // for the same box
-	reannounceInterval    = time.Hour        // strangers forget
+	dhtStartupGrace       = 20 * time.Second // time to connect to a member that was last known to be reachable
+	dhtActivePollInterval = time.Second      // while the fallback is needed
+	dhtIdlePollInterval   = 10 * time.Second // while the fallback is not needed
+	dhtRetryDelay         = time.Minute      // after the DHT did not answer
+	minLookupInterval     = time.Second / 4  // short, as the box may be about to announce, e.g. after a power cut in both houses
+	maxLookupInterval     = time.Minute      // between lookups of the same box
+	reannounceInterval    = time.Hour        // DHT records expire
 	maxPublicRelays       = 2
-	publicRelayRotation   = time.Minute // at least, and twice that at most
+	publicRelayRotation   = time.Minute // a relay is used for one to two times this long
 	maxLookupAddrs        = 8
 )
 
-// dhtFallback is the state of the last rung. Guarded by Host.mu.
+// dhtFallback is the state of the DHT fallback. It is guarded by Host.mu.
 type dhtFallback struct {
 	enabled        bool
-	client         *rendezvous.DHTClient           // nil = not in use
-	publicRelays   map[peer.ID]publicRelay         // strangers that relay to us
-	lookups        map[ident.BoxID]dhtLookup       // where strangers say that boxes are
-	observedAddrs  map[network.Conn]netip.AddrPort // our address, as lent relays see it
-	pairingTargets map[ident.BoxID]bool            // boxes to find that are no members: whom we pair with
+	client         *rendezvous.DHTClient           // nil while the fallback is inactive
+	publicRelays   map[peer.ID]publicRelay         // public DHT peers that relay to this box
+	lookups        map[ident.BoxID]dhtLookup       // the last DHT lookup of each box
+	observedAddrs  map[network.Conn]netip.AddrPort // our address as observed by public relays
+	pairingTargets map[ident.BoxID]bool            // non-members to look up for pairing
 
-	dhtUnreachable bool // the last time that strangers were asked, none answered
+	dhtUnreachable bool // no DHT peer answered the last attempt to join
 
-	announcedAddrs []ma.Multiaddr // what strangers know of us
+	announcedAddrs []ma.Multiaddr // our addresses as last announced in the DHT
 	announcedAt    time.Time
 
 	wake chan struct{} // capacity 1
 }
 
+// publicRelay is a public DHT peer at which this box holds a relay reservation.
 type publicRelay struct {
 	addrs    []ma.Multiaddr
 	rotateAt time.Time
 }
 
+// dhtLookup is the result of the last DHT lookup of a box.
 type dhtLookup struct {
 	addrs        []ma.Multiaddr
-	nextLookup   time.Time // to ask again
-	emptyLookups int       // times in a row that nobody knew
+	nextLookup   time.Time // earliest time of the next lookup
+	emptyLookups int       // consecutive lookups without a result
 }
 
 func newDHTFallback(enabled bool) dhtFallback {
@@ -71,7 +74,7 @@ func newDHTFallback(enabled bool) dhtFallback {
 	}
 }
 
-// SetDHTFallback switches the help of strangers on or off.
+// SetDHTFallback enables or disables the DHT fallback.
 func (h *Host) SetDHTFallback(enabled bool) {
 	h.mu.Lock()
 	h.dhtFallback.enabled = enabled
@@ -79,15 +82,15 @@ func (h *Host) SetDHTFallback(enabled bool) {
 	trySignal(h.dhtFallback.wake)
 }
 
-// DHTFallbackStatus says whether the help of strangers is allowed, and whether it is in use.
+// DHTFallbackStatus reports whether the DHT fallback is enabled and whether it is currently in use.
 func (h *Host) DHTFallbackStatus() (enabled, inUse bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.dhtFallback.enabled, h.dhtFallback.client != nil
 }
 
-// IsOffline reports whether nobody on the internet answered when strangers were asked last,
-// and there is no link either.
+// IsOffline reports whether no public DHT peer answered the last attempt to join the DHT and no
+// member is connected either.
 func (h *Host) IsOffline() bool {
 	linked := slices.ContainsFunc(h.Links(), func(l Link) bool { return l.State != LinkDown })
 	h.mu.Lock()
@@ -95,7 +98,7 @@ func (h *Host) IsOffline() bool {
 	return h.dhtFallback.dhtUnreachable && !linked
 }
 
-// runDHTFallback uses the last rung while it is needed, until ctx ends.
+// runDHTFallback uses the DHT fallback whenever it is needed. It runs until ctx is done.
 func (h *Host) runDHTFallback(ctx context.Context) {
 	h.watchIdentifyEvents(ctx)
 	defer h.stopDHTFallback()
@@ -106,7 +109,7 @@ func (h *Host) runDHTFallback(ctx context.Context) {
 			changed, wait = nil, reannounceInterval
 		}
 		if h.needsDHTFallback(startedAt) {
-			changed = nil // looked at often anyway
+			changed = nil // the loop polls frequently anyway
 			err := h.runDHTRound(ctx)
 			h.mu.Lock()
 			h.dhtFallback.dhtUnreachable = err != nil && h.dhtFallback.client == nil
@@ -132,7 +135,8 @@ func (h *Host) runDHTFallback(ctx context.Context) {
 	}
 }
 
-// needsDHTFallback reports whether there is no other way.
+// needsDHTFallback reports whether the DHT fallback is enabled and needed. It is needed for
+// pairing, and when neither this box nor a connected member is reachable from the internet.
 func (h *Host) needsDHTFallback(startedAt time.Time) bool {
 	h.mu.Lock()
 	enabled, pairing, members := h.dhtFallback.enabled, len(h.dhtFallback.pairingTargets) > 0, len(h.links)
@@ -148,8 +152,8 @@ func (h *Host) needsDHTFallback(startedAt time.Time) bool {
 	return !h.addrBook.HasReachablePeer() || time.Since(startedAt) > dhtStartupGrace
 }
 
-// runDHTRound meets strangers, is reached through some, tells where we are, and asks
-// where those are that we do not reach.
+// runDHTRound joins the DHT if necessary, reserves public relays, announces the addresses of this
+// box, and looks up the boxes that are not connected.
 func (h *Host) runDHTRound(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, rendezvous.QueryTimeout)
 	defer cancel()
@@ -176,7 +180,7 @@ func (h *Host) runDHTRound(ctx context.Context) error {
 	return err
 }
 
-// stopDHTFallback ends all that the last rung began.
+// stopDHTFallback leaves the DHT and discards the public relays and lookup results.
 func (h *Host) stopDHTFallback() {
 	h.mu.Lock()
 	dhtClient := h.dhtFallback.client
@@ -195,8 +199,9 @@ func (h *Host) stopDHTFallback() {
 	h.notifyChanged()
 }
 
-// maintainPublicRelays keeps reservations at strangers, one after the other over fresh connections:
-// a stranger tells from where it sees us only once in each, and we may have moved.
+// maintainPublicRelays maintains reservations at public relays. It replaces them one at a time
+// using new connections, because a relay reports the observed address of this box only once per
+// connection and that address may have changed.
 func (h *Host) maintainPublicRelays(ctx context.Context, dhtClient *rendezvous.DHTClient) {
 	h.prunePublicRelays()
 	h.mu.Lock()
@@ -220,7 +225,8 @@ func (h *Host) maintainPublicRelays(ctx context.Context, dhtClient *rendezvous.D
 	h.updateAllowedPublicRelays()
 }
 
-// prunePublicRelays forgets the strangers that are gone, and the one whose time is over.
+// prunePublicRelays forgets public relays that have disconnected. If the set of relays is full, it
+// also disconnects one relay whose time is up.
 func (h *Host) prunePublicRelays() {
 	var expired peer.ID
 	h.mu.Lock()
@@ -253,7 +259,8 @@ func (h *Host) reserveAtPublicRelay(ctx context.Context, r peer.AddrInfo) {
 	h.mu.Unlock()
 }
 
-// updateAllowedPublicRelays lets those strangers come and be dialled that relay for us or for who is far.
+// updateAllowedPublicRelays updates the access policy to allow exactly the public relays that are
+// used by this box or by a box found in the DHT.
 func (h *Host) updateAllowedPublicRelays() {
 	set := map[ident.BoxID]bool{}
 	h.mu.Lock()
@@ -272,7 +279,8 @@ func (h *Host) updateAllowedPublicRelays() {
 	h.closeDisallowedConns()
 }
 
-// circuitRelayID returns the relay that an address leads through.
+// circuitRelayID returns the ID of the relay in a circuit address. It returns false for other
+// addresses.
 func circuitRelayID(a ma.Multiaddr) (ident.BoxID, bool) {
 	if _, err := a.ValueForProtocol(ma.P_CIRCUIT); err != nil {
 		return "", false
@@ -281,11 +289,12 @@ func circuitRelayID(a ma.Multiaddr) (ident.BoxID, bool) {
 	if err != nil {
 		return "", false
 	}
-	_, err = peer.Decode(r) // no ParseBoxID: strangers may have other kinds of keys
+	_, err = peer.Decode(r) // not ParseBoxID: public peers may use other key types
 	return ident.BoxID(r), err == nil
 }
 
-// announceInDHT tells strangers where we are, when that is news to them.
+// announceInDHT publishes the addresses of this box in the DHT if they have changed or the last
+// announcement is old.
 func (h *Host) announceInDHT(ctx context.Context, dhtClient *rendezvous.DHTClient) error {
 	var addrs []ma.Multiaddr
 	h.mu.Lock()
@@ -317,7 +326,8 @@ func (h *Host) announceInDHT(ctx context.Context, dhtClient *rendezvous.DHTClien
 	return nil
 }
 
-// lookupTargets returns the boxes that we do not reach, and those that we are to pair with.
+// lookupTargets returns the members that are not connected and the boxes that this box wants to
+// pair with.
 func (h *Host) lookupTargets() (boxes []ident.BoxID) {
 	for _, l := range h.Links() {
 		if l.State == LinkDown {
@@ -329,7 +339,8 @@ func (h *Host) lookupTargets() (boxes []ident.BoxID) {
 	return slices.AppendSeq(boxes, maps.Keys(h.dhtFallback.pairingTargets))
 }
 
-// lookUpBoxes asks where those are that we do not reach.
+// lookUpBoxes queries the DHT for the addresses of the boxes that are not connected and are due for
+// a lookup.
 func (h *Host) lookUpBoxes(ctx context.Context, dhtClient *rendezvous.DHTClient) {
 	targets := h.lookupTargets()
 	h.mu.Lock()
@@ -356,7 +367,7 @@ func (h *Host) lookUpBoxes(ctx context.Context, dhtClient *rendezvous.DHTClient)
 	}
 }
 
-// nextLookupDelay returns how long until somebody is asked for again who was not known.
+// nextLookupDelay returns the delay until the next retry of a lookup that found nothing.
 func (h *Host) nextLookupDelay() time.Duration {
 	wait, targets := maxLookupInterval, h.lookupTargets()
 	h.mu.Lock()
@@ -369,7 +380,8 @@ func (h *Host) nextLookupDelay() time.Duration {
 	return max(wait, minLookupInterval/2)
 }
 
-// isDialableDHTAddr reports whether an address that a stranger told leads to the internet at all.
+// isDialableDHTAddr reports whether an address from the DHT is safe to dial. The address, or that
+// of its relay, must be public, and the relay must not be this box.
 func (h *Host) isDialableDHTAddr(a ma.Multiaddr) bool {
 	if r, ok := circuitRelayID(a); ok {
 		first, _ := ma.SplitFunc(a, func(c ma.Component) bool { return c.Protocol().Code == ma.P_P2P })
@@ -378,14 +390,15 @@ func (h *Host) isDialableDHTAddr(a ma.Multiaddr) bool {
 	return netaddr.IsPublic(netaddr.AddrPort(a).Addr())
 }
 
-// dhtAddrs returns where strangers say that a box is.
+// dhtAddrs returns the addresses that the DHT reported for a box.
 func (h *Host) dhtAddrs(box ident.BoxID) []ma.Multiaddr {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.Clone(h.dhtFallback.lookups[box].addrs)
 }
 
-// startPairingLookup has strangers asked for a box that is no member, until unseek.
+// startPairingLookup makes the DHT fallback look up a box that is not a member, until
+// stopPairingLookup is called.
 func (h *Host) startPairingLookup(box ident.BoxID) {
 	h.mu.Lock()
 	h.dhtFallback.pairingTargets[box] = true
@@ -400,10 +413,11 @@ func (h *Host) stopPairingLookup(box ident.BoxID) {
 	trySignal(h.dhtFallback.wake)
 }
 
-// maxPublicRelayConnAge is how long two boxes try to punch over a stranger before they call anew.
+// maxPublicRelayConnAge is how long two boxes try to hole-punch over a connection through a public
+// relay before they close it and dial again.
 const maxPublicRelayConnAge = 30 * time.Second
 
-// publicRelayConn returns a connection that a stranger passes on, nil when there is none.
+// publicRelayConn returns an open connection to p through a public relay, or nil if there is none.
 func (h *Host) publicRelayConn(p peer.ID) network.Conn {
 	for _, c := range h.libp2pHost.Network().ConnsToPeer(p) {
 		if c.Stat().Limited && !c.IsClosed() {
@@ -413,7 +427,9 @@ func (h *Host) publicRelayConn(p peer.ID) network.Conn {
 	return nil
 }
 
-// upgradePublicRelayConn tries to punch. While the connection stands, libp2p dials no other.
+// upgradePublicRelayConn tries to replace a connection through a public relay with a direct one. It
+// closes the connection once it is too old, because libp2p dials no other connection while it is
+// open.
 func (h *Host) upgradePublicRelayConn(ctx context.Context, l *memberLink, c network.Conn) {
 	switch {
 	case time.Since(c.Stat().Opened) > maxPublicRelayConnAge:
@@ -425,15 +441,16 @@ func (h *Host) upgradePublicRelayConn(ctx context.Context, l *memberLink, c netw
 	}
 }
 
-// watchIdentifyEvents learns our own public address from lent relays, as beats do from members:
-// without it nobody can punch.
+// watchIdentifyEvents learns the public address of this box from the identify results of public
+// relays, just as heartbeats learn it from members. Hole punching is impossible without that
+// address.
 func (h *Host) watchIdentifyEvents(ctx context.Context) {
 	sub, err := h.libp2pHost.EventBus().Subscribe(new(event.EvtPeerIdentificationCompleted))
 	if err != nil {
 		h.log.Warn("no events of identification", "err", err)
 		return
 	}
-	go func() { // ends with ctx
+	go func() { // exits when ctx is done
 		defer sub.Close()
 		for {
 			select {
@@ -451,6 +468,8 @@ func (h *Host) watchIdentifyEvents(ctx context.Context) {
 	}()
 }
 
+// recordRelayObservedAddr records the public address of this box that a public relay observed on a
+// direct QUIC connection.
 func (h *Host) recordRelayObservedAddr(id event.EvtPeerIdentificationCompleted) {
 	if id.ObservedAddr == nil || !isDirect(id.Conn) || netaddr.IsTCP(id.Conn.RemoteMultiaddr()) || !h.accessPolicy.isPublicRelay(toBoxID(id.Peer)) {
 		return
@@ -469,7 +488,8 @@ func (h *Host) recordRelayObservedAddr(id event.EvtPeerIdentificationCompleted) 
 	trySignal(h.dhtFallback.wake)
 }
 
-// forgetRelayObservedAddr forgets what a lent relay saw over a connection that has ended.
+// forgetRelayObservedAddr forgets the address that a public relay observed on a connection that has
+// closed.
 func (h *Host) forgetRelayObservedAddr(c network.Conn) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -6,8 +6,8 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 )
 
-// Rule: what strangers tell leads to the internet or is not tried: nobody has us knock
-// at our own network, or at ourselves.
+// TestDHTFallback_DialsOnlyPublicAddresses checks that an address from the DHT is dialled only if
+// it is public. A DHT peer must not be able to make a box dial its own local network or itself.
 func TestDHTFallback_DialsOnlyPublicAddresses(t *testing.T) {
 	h := newTestHost(t, Config{})
 	const relay = "12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5"
@@ -29,7 +29,8 @@ func TestDHTFallback_DialsOnlyPublicAddresses(t *testing.T) {
 	}
 }
 
-// Rule: a stranger that relays may connect, and opens nothing but libp2p's own.
+// TestAccessPolicy_PublicRelayMayOnlyConnect checks that a public relay may connect but may open
+// only libp2p's own protocols.
 func TestAccessPolicy_PublicRelayMayOnlyConnect(t *testing.T) {
 	g := newAccessPolicy("self")
 	g.addPublicRelay("stranger")

@@ -17,55 +17,61 @@ import (
 	"redhen/provision/wire"
 )
 
-// "Call me back": a member dials the addresses of another, so that this learns at
-// which of them it can be reached from outside. libp2p's AutoNAT asks strangers, and
-// is called by a name that no allow-list knows. Here the asker is told the name first:
+// In the dial-back protocol, a box asks a member to dial its addresses, to learn which of them are
+// reachable from the internet. libp2p's AutoNAT is unsuitable: it asks unknown peers, and the dial
+// comes from a peer ID that is not on any allow-list. In this protocol the requester is told the
+// peer ID in advance:
 //
-//	asker  → member  dialBackRequest   these are my addresses
-//	asker  ← member  dialBackOffer  this name will call (made for this one time)
-//	asker  → member  dialBackReady let in for a moment
-//	asker  ← member  dialBackResult  which of them answered as the asker
+//	requester → member   dialBackRequest   the requester's addresses
+//	requester ← member   dialBackOffer     the single-use peer ID that will dial
+//	requester → member   dialBackReady     that peer ID is temporarily allowed
+//	requester ← member   dialBackResult    the addresses at which the requester answered
 //
-// The call comes from a fresh port, or it would pass the NAT by the door that the
-// asker itself opened. A member cannot have us call anybody but itself: an IPv4
-// address must be the one from which it is connected to us, an IPv6 address one
-// that it signed; and it may ask once in minDialBackInterval.
+// The member dials from a new port. Otherwise the dial would pass the NAT through the mapping that
+// the requester itself created. A requester cannot make a member dial a third party: an IPv4
+// address must be the one from which the requester is connected, and an IPv6 address must be in its
+// signed record. A requester is served at most once per minDialBackInterval.
 const (
 	dialBackProtocol        = "/redhen/call/1"
-	minDialBackInterval     = 15 * time.Second // between two asks of a member
-	dialBackExchangeTimeout = 15 * time.Second // for all of it
-	dialBackDialTimeout     = 4 * time.Second  // for one address
+	minDialBackInterval     = 15 * time.Second // between two requests from one member
+	dialBackExchangeTimeout = 15 * time.Second // for the whole exchange
+	dialBackDialTimeout     = 4 * time.Second  // for dialling one address
 	maxDialBackAddrs        = 4
-	maxDialBackMessageSize  = 256 // bytes of each message
-	maxConcurrentDialBacks  = 4   // at once
+	maxDialBackMessageSize  = 256 // bytes per message
+	maxConcurrentDialBacks  = 4   // served at the same time
 )
 
+// dialBackRequest lists the addresses that the requester wants to have dialled.
 type dialBackRequest struct {
-	Addrs [][]byte `cbor:"1,keyasint"` // netip.AddrPort
+	Addrs [][]byte `cbor:"1,keyasint"` // encoded netip.AddrPort values
 }
 
+// dialBackOffer tells the requester which temporary peer ID will dial it.
 type dialBackOffer struct {
-	DialerID ident.BoxID `cbor:"1,keyasint,omitempty"` // "" = not now
+	DialerID ident.BoxID `cbor:"1,keyasint,omitempty"` // empty if the member declines
 }
 
+// dialBackReady confirms that the requester accepts connections from the temporary peer ID.
 type dialBackReady struct {
 	Ready bool `cbor:"1,keyasint"`
 }
 
-// dialBackResult has a bit for each address that was asked about.
+// dialBackResult holds one bit mask per transport. Bit i is set if the requested address i was
+// reachable.
 type dialBackResult struct {
 	TCP  uint8 `cbor:"1,keyasint"`
 	QUIC uint8 `cbor:"2,keyasint"`
 }
 
-// dialBackLimiter bounds what members make us dial.
+// dialBackLimiter limits how often and how many dial-backs members can request from this box.
 type dialBackLimiter struct {
 	mu          sync.Mutex
 	lastRequest map[ident.BoxID]time.Time
 	inFlight    int
 }
 
-// tryAcquire reports whether the box may have a call now; end must then follow.
+// tryAcquire reports whether box may have a dial-back now. If it returns true, the caller must call
+// release afterwards.
 func (c *dialBackLimiter) tryAcquire(box ident.BoxID, now time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -86,7 +92,8 @@ func (c *dialBackLimiter) release() {
 	c.mu.Unlock()
 }
 
-// decodeDialBackAddrs checks what a member asks us to call.
+// decodeDialBackAddrs decodes and validates the addresses in a dial-back request. All of them must
+// be public.
 func decodeDialBackAddrs(req dialBackRequest) ([]netip.AddrPort, error) {
 	if len(req.Addrs) == 0 || len(req.Addrs) > maxDialBackAddrs {
 		return nil, fmt.Errorf("call: %d addresses", len(req.Addrs))
@@ -102,7 +109,7 @@ func decodeDialBackAddrs(req dialBackRequest) ([]netip.AddrPort, error) {
 	return out, nil
 }
 
-// handleDialBack serves one ask.
+// handleDialBack is the stream handler for one dial-back request.
 func (h *Host) handleDialBack(ctx context.Context, from ident.BoxID, s Stream) {
 	if err := h.performDialBack(ctx, from, s); err != nil {
 		h.log.Debug("call back", "box", from.Short(), "err", err)
@@ -110,6 +117,7 @@ func (h *Host) handleDialBack(ctx context.Context, from ident.BoxID, s Stream) {
 	}
 }
 
+// performDialBack runs the member's side of the dial-back protocol.
 func (h *Host) performDialBack(ctx context.Context, from ident.BoxID, s Stream) error {
 	s.SetDeadline(time.Now().Add(dialBackExchangeTimeout))
 	var req dialBackRequest
@@ -145,8 +153,9 @@ func (h *Host) performDialBack(ctx context.Context, from ident.BoxID, s Stream) 
 	return wire.Write(s, probeAddrs(ctx, dialer, toPeerID(from), addrs))
 }
 
-// addrOwnershipCheck says which addresses are those of a member: what it comes from, and the
-// IPv6 addresses that it signed.
+// addrOwnershipCheck returns a predicate that reports whether an address belongs to box. It accepts
+// the IP addresses from which box is directly connected and the IPv6 addresses in its signed
+// record.
 func (h *Host) addrOwnershipCheck(box ident.BoxID) func(netip.AddrPort) bool {
 	from := map[netip.Addr]bool{}
 	_, conns := h.connectionsTo(toPeerID(box))
@@ -163,7 +172,8 @@ func (h *Host) addrOwnershipCheck(box ident.BoxID) func(netip.AddrPort) bool {
 	return func(a netip.AddrPort) bool { return from[a.Addr()] }
 }
 
-// probeAddrs dials every address by both transports, at once.
+// probeAddrs dials all addresses concurrently over both TCP and QUIC, and reports which dials
+// succeeded.
 func probeAddrs(ctx context.Context, dialer host.Host, p peer.ID, addrs []netip.AddrPort) (result dialBackResult) {
 	net, ok := dialer.Network().(interface {
 		TransportForDialing(ma.Multiaddr) transport.Transport
@@ -180,7 +190,7 @@ func probeAddrs(ctx context.Context, dialer host.Host, p peer.ID, addrs []netip.
 		if t == nil {
 			return
 		}
-		c, err := t.Dial(ctx, a, p) // p is proved by the handshake
+		c, err := t.Dial(ctx, a, p) // the handshake verifies that the peer is p
 		if err != nil {
 			return
 		}
@@ -197,7 +207,8 @@ func probeAddrs(ctx context.Context, dialer host.Host, p peer.ID, addrs []netip.
 	return result
 }
 
-// requestDialBack has a member call our addresses back. ok is false when it would not.
+// requestDialBack asks a member to dial the given addresses of this box. ok is false if the member
+// declined.
 func (h *Host) requestDialBack(ctx context.Context, member ident.BoxID, addrs []netip.AddrPort) (result dialBackResult, ok bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, dialBackExchangeTimeout)
 	defer cancel()
@@ -234,8 +245,9 @@ func (h *Host) requestDialBack(ctx context.Context, member ident.BoxID, addrs []
 	return result, true, nil
 }
 
-// toPeerID converts the name of a member, which was parsed when it became one.
+// toPeerID converts a member's box ID to a libp2p peer ID. The box ID was validated when the box
+// became a member.
 func toPeerID(box ident.BoxID) peer.ID {
-	p, _ := peer.Decode(string(box)) // of a name that is none, the empty one: nobody's
+	p, _ := peer.Decode(string(box)) // an invalid ID yields the empty ID, which matches no peer
 	return p
 }

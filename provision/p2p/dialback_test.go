@@ -64,7 +64,8 @@ func FuzzDecodeAsk(f *testing.F) {
 	})
 }
 
-// Rule: a member is called only at its own addresses, and not more than once in a while.
+// TestDialBack_RefusesForeignAddressesAndLimitsRate checks that a box dials back only the
+// requester's own addresses, and that it limits the rate and concurrency of dial-backs.
 func TestDialBack_RefusesForeignAddressesAndLimitsRate(t *testing.T) {
 	a, b := newTestHost(t, Config{}), newTestHost(t, Config{})
 	formCircle(t, a, b)

@@ -16,7 +16,8 @@ import (
 
 const addrBookProtocol = "/redhen/book/1"
 
-// gossipRecords sends the records that the other end lacks, and returns when to look again.
+// gossipRecords sends the peer the address records that it has not yet received over c. It returns
+// the delay until the next check.
 func (h *Host) gossipRecords(ctx context.Context, l *memberLink, c network.Conn) time.Duration {
 	if l.gossipConn != c {
 		l.gossipConn, l.sentRecordSeqs, l.lastGossip = c, nil, time.Time{}
@@ -30,13 +31,13 @@ func (h *Host) gossipRecords(ctx context.Context, l *memberLink, c network.Conn)
 	}
 	l.lastGossip = time.Now()
 	if err := h.sendRecords(ctx, l.box, records); err != nil {
-		return minRedialDelay // not a member there yet, or a bad path, which beats find out
+		return minRedialDelay // the peer does not know us yet, or the path is bad, which heartbeats detect
 	}
 	l.sentRecordSeqs = next
 	return linkCheckInterval
 }
 
-// sendRecords returns nil once the other end has taken the records.
+// sendRecords sends address records to a box. It returns nil once that box has accepted them.
 func (h *Host) sendRecords(ctx context.Context, to ident.BoxID, records [][]byte) error {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
@@ -58,7 +59,8 @@ func (h *Host) sendRecords(ctx context.Context, to ident.BoxID, records [][]byte
 	return nil
 }
 
-// handleRecords takes records and passes news on.
+// handleRecords stores the address records that a member sends, and triggers gossip of the new
+// ones.
 func (h *Host) handleRecords(_ context.Context, from ident.BoxID, s Stream) {
 	s.SetDeadline(time.Now().Add(dialTimeout))
 	var records [][]byte
@@ -87,11 +89,12 @@ func (h *Host) handleRecords(_ context.Context, from ident.BoxID, s Stream) {
 	}
 }
 
-// OwnAddrRecord returns what this box signed of itself last: its addresses, and the relays
-// through which it is reached.
+// OwnAddrRecord returns the latest signed address record of this box. The record lists its
+// addresses and the relays through which it is reachable.
 func (h *Host) OwnAddrRecord() []byte { return h.addrBook.OwnRecord() }
 
-// AddAddrRecord takes the record of a member from any hand, as it is signed.
+// AddAddrRecord stores the address record of a member. The record is signed, so it may come from
+// any source.
 func (h *Host) AddAddrRecord(raw []byte) error {
 	box, isNew, err := h.addrBook.Put(raw, h.accessPolicy.isMember)
 	if err != nil {

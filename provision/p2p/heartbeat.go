@@ -20,31 +20,32 @@ import (
 
 const (
 	heartbeatProtocol   = "/redhen/beat/1"
-	maxMissedHeartbeats = 3 // after which a connection counts as dead
+	maxMissedHeartbeats = 3 // missed heartbeats after which a connection is dead
 	maxHeartbeatSize    = 64
 )
 
-// heartbeatRequest is one question on a connection; echo its answer.
+// heartbeatRequest is a liveness probe on a connection. The peer answers with a [heartbeatReply].
 type heartbeatRequest struct {
 	Seq uint64 `cbor:"1,keyasint"`
 }
 
 type heartbeatReply struct {
 	Seq          uint64 `cbor:"1,keyasint"`
-	ObservedAddr []byte `cbor:"2,keyasint,omitempty"` // netip.AddrPort from which QUIC packets of the asker come
+	ObservedAddr []byte `cbor:"2,keyasint,omitempty"` // encoded netip.AddrPort: source of the sender's QUIC packets
 }
 
-// connState is what we know of one connection with a member.
+// connState holds the heartbeat state of one connection to a member or a rented relay.
 type connState struct {
 	startedAt       time.Time
-	lastActivity    time.Time      // see Heard. Guarded by Host.mu.
-	heartbeatSentAt time.Time      // of the beat that waits for its echo; zero = none does. Guarded by Host.mu.
-	lastRTT         time.Duration  // the last one. Guarded by Host.mu.
-	smoothedRTT     time.Duration  // smoothed; 0 = not measured. Guarded by Host.mu.
-	observedAddr    netip.AddrPort // our address as the other saw it first. Guarded by Host.mu.
+	lastActivity    time.Time      // see [Host.RecordActivity]; guarded by Host.mu
+	heartbeatSentAt time.Time      // send time of the pending heartbeat, or zero; guarded by Host.mu
+	lastRTT         time.Duration  // most recent round-trip time; guarded by Host.mu
+	smoothedRTT     time.Duration  // smoothed; 0 if not measured; guarded by Host.mu
+	observedAddr    netip.AddrPort // our address as the peer first observed it; guarded by Host.mu
 }
 
-// watchConnections beats on every connection with a member, those there now and those to come.
+// watchConnections subscribes to connection events and starts heartbeats on all current and future
+// connections to members.
 func (h *Host) watchConnections(ctx context.Context, wg *sync.WaitGroup) {
 	start := func(c network.Conn) {
 		if ctx.Err() == nil {
@@ -54,13 +55,13 @@ func (h *Host) watchConnections(ctx context.Context, wg *sync.WaitGroup) {
 	h.libp2pHost.Network().Notify(&network.NotifyBundle{
 		ConnectedF: func(_ network.Network, c network.Conn) {
 			if !isDirect(c) {
-				// A punch dials what is known here first: leave it nothing stale.
+				// Hole punching first dials the addresses in the peerstore, so remove stale ones.
 				h.libp2pHost.Peerstore().ClearAddrs(c.RemotePeer())
 			}
 			h.closeSupersededConns(c)
 			start(c)
 			h.onConnected(toBoxID(c.RemotePeer()))
-			if !c.Stat().Limited { // through a stranger nobody beats
+			if !c.Stat().Limited { // connections through public relays carry no heartbeats
 				h.recordUnansweredConn(toBoxID(c.RemotePeer()))
 			}
 			h.notifyChanged()
@@ -79,22 +80,24 @@ func (h *Host) watchConnections(ctx context.Context, wg *sync.WaitGroup) {
 	}
 }
 
-// closeSupersededConns closes the connections that the other side has lost: it would not have
-// dialled otherwise. While they stand, nobody punches anew.
+// closeSupersededConns closes older connections to a member that has just dialled this box. The
+// member must have lost them, or it would not have dialled. No new hole punch is attempted while
+// they remain open.
 func (h *Host) closeSupersededConns(newConn network.Conn) {
 	if newConn.Stat().Direction != network.DirInbound || !h.accessPolicy.isMember(toBoxID(newConn.RemotePeer())) {
 		return
 	}
 	for _, c := range h.libp2pHost.Network().ConnsToPeer(newConn.RemotePeer()) {
 		if c != newConn && (isDirect(c) || !isDirect(newConn)) && time.Since(c.Stat().Opened) > connSettleTime {
-			go c.Close() // a callback must not wait for another
+			go c.Close() // a notification callback must not wait for another one
 		}
 	}
 }
 
-// closeOverdueConns closes the connections whose last beat is overdue: another one has just been
-// found dead or moved, so that it is our own line that changed. There is no use in
-// waiting for each to miss three.
+// closeOverdueConns closes the connections whose heartbeat reply is overdue. It is called when
+// another connection has just died or reported a new address, which suggests that the uplink of
+// this box has changed. In that case there is no point in waiting for each connection to miss three
+// heartbeats.
 func (h *Host) closeOverdueConns() {
 	h.ForceHeartbeats()
 	h.mu.Lock()
@@ -106,20 +109,21 @@ func (h *Host) closeOverdueConns() {
 	}
 }
 
-// setHeartbeatSentAt notes that a beat waits for its echo, or that none does.
+// setHeartbeatSentAt records when the unanswered heartbeat was sent. The zero time means that no
+// heartbeat is pending.
 func (h *Host) setHeartbeatSentAt(st *connState, sentAt time.Time) {
 	h.mu.Lock()
 	st.heartbeatSentAt = sentAt
 	h.mu.Unlock()
 }
 
-// needsHeartbeats reports whether we beat on connections with a box: members, and the relays
-// through which they reach us.
+// needsHeartbeats reports whether connections to box carry heartbeats. That is the case for members
+// and for the rented relays through which members reach this box.
 func (h *Host) needsHeartbeats(box ident.BoxID) bool {
 	return h.accessPolicy.isMember(box) || h.accessPolicy.isRentedRelay(box)
 }
 
-// startHeartbeats begins to beat on the connection unless that is done already.
+// startHeartbeats starts sending heartbeats on the connection, unless they are already running.
 func (h *Host) startHeartbeats(ctx context.Context, wg *sync.WaitGroup, c network.Conn) {
 	box := toBoxID(c.RemotePeer())
 	h.mu.Lock()
@@ -147,7 +151,8 @@ func (h *Host) removeConnState(c network.Conn, st *connState) {
 	trySignal(h.republishSignal)
 }
 
-// runHeartbeatLoop beats until the connection ends or is found dead, and then closes it.
+// runHeartbeatLoop sends heartbeats until the connection ends. It closes the connection if the peer
+// stops answering or the public address of this box changes.
 func (h *Host) runHeartbeatLoop(ctx context.Context, c network.Conn, st *connState) {
 	box := toBoxID(c.RemotePeer())
 	for ctx.Err() == nil && !c.IsClosed() && h.needsHeartbeats(box) {
@@ -166,14 +171,15 @@ func (h *Host) runHeartbeatLoop(ctx context.Context, c network.Conn, st *connSta
 			h.closeOverdueConns()
 			return
 		}
-		// The other side may not know us as a member yet: no reason to hang up.
+		// The peer may not know yet that this box is a member, so keep the connection and retry.
 		sleepCtx(ctx, h.cfg.HeartbeatInterval)
 	}
 }
 
 var errOwnAddrChanged = errors.New("own address changed")
 
-// runHeartbeatStream opens one stream on exactly this connection and beats on it until an error.
+// runHeartbeatStream opens a stream on this specific connection and sends heartbeats on it until an
+// error occurs.
 func (h *Host) runHeartbeatStream(ctx context.Context, c network.Conn, st *connState) error {
 	timeout := maxMissedHeartbeats * h.cfg.HeartbeatInterval
 	openCtx, cancel := context.WithTimeout(ctx, timeout)
@@ -212,8 +218,9 @@ func (h *Host) runHeartbeatStream(ctx context.Context, c network.Conn, st *connS
 	}
 }
 
-// recordHeartbeatReply takes in what one echo told. errOwnAddrChanged says that our address is not what
-// it was when the connection began: others would punch towards the old one.
+// recordHeartbeatReply records the round-trip time and the observed address from a heartbeat reply.
+// It returns [errOwnAddrChanged] if the address differs from the one first observed on the
+// connection, because peers would then direct their hole punches at the old address.
 func (h *Host) recordHeartbeatReply(st *connState, rtt time.Duration, raw []byte) error {
 	var observed netip.AddrPort
 	if len(raw) > 0 && observed.UnmarshalBinary(raw) != nil {
@@ -246,7 +253,8 @@ func (h *Host) recordHeartbeatReply(st *connState, rtt time.Duration, raw []byte
 	return nil
 }
 
-// handleHeartbeats answers beats, and tells where they come from.
+// handleHeartbeats answers heartbeats. Each reply contains the address from which the sender's QUIC
+// packets arrive.
 func (h *Host) handleHeartbeats(_ context.Context, _ ident.BoxID, s Stream) {
 	for {
 		var b heartbeatRequest
@@ -266,8 +274,9 @@ func (h *Host) handleHeartbeats(_ context.Context, _ ident.BoxID, s Stream) {
 	}
 }
 
-// remoteQUICAddr returns the address from which the other side's QUIC packets come
-// now; it follows the path when that side's address changes.
+// remoteQUICAddr returns the address from which the peer's QUIC packets currently arrive, which
+// changes when the connection migrates to a new path. It returns the zero value if the stream does
+// not use QUIC.
 func remoteQUICAddr(s Stream) netip.AddrPort {
 	ns, ok := s.(network.Stream)
 	if !ok {
@@ -290,7 +299,7 @@ func isTimeout(err error) bool {
 	return ok && e.Timeout() || errors.Is(err, context.DeadlineExceeded)
 }
 
-// sleepCtx waits; it reports false when ctx ended first.
+// sleepCtx waits for d. It returns false if ctx is done first.
 func sleepCtx(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()

@@ -17,7 +17,8 @@ import (
 	"redhen/provision/p2p/netaddr"
 )
 
-// A new box knows its inviter only; the others it learns from it.
+// TestGossip_SpreadsAddressesThroughThirdBox checks that a new box that knows only its inviter
+// learns the addresses of the other members from it.
 func TestGossip_SpreadsAddressesThroughThirdBox(t *testing.T) {
 	a, b, c := newTestHost(t, Config{}), newTestHost(t, Config{}), newTestHost(t, Config{})
 	a.AddAddrHints(b.Self(), b.Addrs()...)
@@ -32,15 +33,16 @@ func TestGossip_SpreadsAddressesThroughThirdBox(t *testing.T) {
 	waitForDirectLink(t, c, a)
 }
 
-// Tunnels need many streams at once, and libp2p's default limit is 64. Over QUIC, libp2p allows 256
-// per connection and has no option to raise that; the link's own protocols use a few of them.
+// TestHost_SupportsManyConcurrentStreams checks that a link supports the many concurrent streams
+// that tunnels need; libp2p's default limit is 64. Over QUIC, libp2p allows 256 streams per
+// connection and has no option to raise that. The link's own protocols use a few of them.
 func TestHost_SupportsManyConcurrentStreams(t *testing.T) {
 	t.Run("TCP", func(t *testing.T) { openStreams(t, netaddr.QUICMultiaddr, 400) })
 	t.Run("QUIC", func(t *testing.T) { openStreams(t, netaddr.TCPMultiaddr, 240) })
 }
 
-// openStreams opens n streams between two hosts that do not listen on the transport that without
-// names. With both transports, the machine's load decides which one connects first.
+// openStreams opens n streams between two hosts that do not listen on the transport selected by
+// disabled. With both transports enabled, the machine's load would decide which one connects first.
 func openStreams(t *testing.T, disabled func(netip.AddrPort) ma.Multiaddr, n int) {
 	a, b := newTestHost(t, Config{}), newTestHost(t, Config{})
 	for _, h := range []*Host{a, b} {
@@ -181,7 +183,8 @@ func TestConnectPartner_FailsForBadTargets(t *testing.T) {
 	}
 }
 
-// Three missed beats end a connection, whatever the transport thinks of it.
+// TestHeartbeat_ClosesUnresponsiveConnection checks that three missed heartbeats close a connection
+// even if the transport considers it alive.
 func TestHeartbeat_ClosesUnresponsiveConnection(t *testing.T) {
 	a, b := newTestHost(t, Config{HeartbeatInterval: 20 * time.Millisecond}), newTestHost(t, Config{})
 	formCircle(t, a, b)
@@ -205,7 +208,7 @@ func TestRun_StopsWhileDialling(t *testing.T) {
 	for _, h := range hosts {
 		stops = append(stops, startHost(t, h))
 	}
-	for _, stop := range stops { // while they dial each other
+	for _, stop := range stops { // the hosts are still dialling each other
 		stop()
 	}
 }

@@ -17,47 +17,48 @@ import (
 )
 
 const (
-	connSettleTime    = 5 * time.Second        // before surplus connections are closed
-	linkCheckInterval = 10 * time.Second       // at a link that is well
-	firstUpgradeDelay = 300 * time.Millisecond // before we punch ourselves
+	connSettleTime    = 5 * time.Second        // wait this long before closing redundant connections
+	linkCheckInterval = 10 * time.Second       // between checks of a healthy link
+	firstUpgradeDelay = 300 * time.Millisecond // before this package starts its own hole punch
 )
 
-// LinkState says how a box is reached.
+// LinkState describes how this box is connected to another box.
 type LinkState int
 
 const (
-	LinkDown    LinkState = iota // not connected
-	LinkRelayed                  // through another member
-	LinkDirect                   // without one
+	LinkDown    LinkState = iota // no connection
+	LinkRelayed                  // connected through a relay
+	LinkDirect                   // connected without a relay
 )
 
-// String returns one word.
+// String returns "none", "relayed" or "direct".
 func (s LinkState) String() string {
 	return [...]string{"none", "relayed", "direct"}[s]
 }
 
-// Member is a box of the circle.
+// Member identifies a box of the circle.
 type Member struct {
 	Box  ident.BoxID
-	Name string // for logs
+	Name string // used in logs
 }
 
-// Link says how a member is reached at this moment.
+// Link is a snapshot of the connection status of one member.
 type Link struct {
 	Box     ident.BoxID
 	State   LinkState
-	Via     ident.BoxID   // the relaying member, while Relayed
-	Since   time.Time     // when the connection began, or when it was lost; zero = never connected
-	RTT     time.Duration // smoothed; 0 = not measured
-	LastRTT time.Duration // of the last beat alone; see Measure
-	Addr    string        // the other end, as a multiaddr
+	Via     ident.BoxID   // the relay, if State is LinkRelayed
+	Since   time.Time     // when the connection was opened or lost; zero if never connected
+	RTT     time.Duration // smoothed; 0 if not measured
+	LastRTT time.Duration // RTT of the last heartbeat; see [Host.ForceHeartbeats]
+	Addr    string        // the remote multiaddr
 
-	// UnansweredFor is for how long it has taken calls and answered no beat: it does not know this box, or plays dead.
+	// UnansweredFor is how long the member has accepted connections without answering a heartbeat.
+	// This happens if the member does not know this box or is simulating an outage.
 	UnansweredFor time.Duration
 }
 
-// memberLink tends the connections with one member. Only its goroutine touches the
-// fields without a lock.
+// memberLink holds the state for maintaining the connections to one member. Only the link's own
+// goroutine accesses the fields that no lock guards.
 type memberLink struct {
 	box  ident.BoxID
 	name string
@@ -65,33 +66,36 @@ type memberLink struct {
 	wake chan struct{} // capacity 1
 	stop context.CancelFunc
 
-	state           LinkState             // last seen by report
-	dialFailures    int                   // dials in a row that failed, or whose connection was brief
-	connectedAt     time.Time             // when it was connected last
-	lastDial        time.Time             // last dial
-	nextDial        time.Time             // nextDial dial
-	upgradeAttempts int                   // tries in a row to leave the relay
-	nextUpgrade     time.Time             // next such try
-	nextQUICProbe   time.Time             // next try to leave TCP
-	quicProbeCount  int                   // such tries in all
-	nextReservation time.Time             // next try to reserve
-	sentRecordSeqs  map[ident.BoxID]int64 // newest records that arrived there over conn
-	gossipConn      network.Conn          // to which sent belongs
-	lastGossip      time.Time             // last try to send records
+	state           LinkState             // as last seen by updateLinkState
+	dialFailures    int                   // consecutive dials that failed or gave a short-lived connection
+	connectedAt     time.Time             // when the link last came up
+	lastDial        time.Time             // time of the last dial
+	nextDial        time.Time             // earliest time of the next dial
+	upgradeAttempts int                   // consecutive attempts to replace a relayed connection
+	nextUpgrade     time.Time             // time of the next such attempt
+	nextQUICProbe   time.Time             // time of the next attempt to switch from TCP to QUIC
+	quicProbeCount  int                   // total number of such attempts
+	nextReservation time.Time             // time of the next relay reservation request
+	sentRecordSeqs  map[ident.BoxID]int64 // newest record of each box delivered over gossipConn
+	gossipConn      network.Conn          // the connection that sentRecordSeqs refers to
+	lastGossip      time.Time             // time of the last attempt to send records
 
-	hasNewRoute    atomic.Bool        // there is a new way to try: no waiting
+	hasNewRoute    atomic.Bool        // a new address or relay is known: skip the backoff
 	disconnectedAt time.Time          // guarded by Host.mu
-	cancelDial     context.CancelFunc // ends a dial under way; guarded by Host.mu
+	cancelDial     context.CancelFunc // cancels the dial in progress; guarded by Host.mu
 
-	// The first and the last of the connections in a row on which no beat was answered; guarded by Host.mu.
+	// These are the times of the first and last of a series of connections on which no heartbeat
+	// was answered. They are guarded by Host.mu.
 	firstUnansweredConn, lastUnansweredConn time.Time
 }
 
-// maxUnansweredConnGap is the longest pause between two connections in a row.
+// maxUnansweredConnGap is the longest gap between two unanswered connections that still counts as
+// one series.
 const maxUnansweredConnGap = 4 * maxRedialDelay
 
-// SetMembers tells who belongs to the circle: the active boxes of the roster, this
-// one included or not. Others are disconnected at once, and links to new ones begun.
+// SetMembers sets the members of the circle, which are the active boxes of the roster. The list may
+// include this box. The host immediately disconnects peers that are no longer allowed and starts
+// connecting to new members.
 func (h *Host) SetMembers(members []Member) error {
 	if len(members) > MaxMembers {
 		return fmt.Errorf("set members: %d boxes: more than %d", len(members), MaxMembers)
@@ -114,7 +118,7 @@ func (h *Host) SetMembers(members []Member) error {
 	}
 	for _, m := range members {
 		if slices.Contains(added, m.Box) {
-			p, _ := peer.Decode(string(m.Box)) // was parsed above
+			p, _ := peer.Decode(string(m.Box)) // validated above
 			delete(h.dhtFallback.pairingTargets, m.Box)
 			h.links[m.Box] = &memberLink{box: m.Box, name: m.Name, peer: p, wake: make(chan struct{}, 1)}
 		}
@@ -130,8 +134,9 @@ func (h *Host) SetMembers(members []Member) error {
 	return nil
 }
 
-// SetDeparted tells which boxes left the circle and may come home: they may connect,
-// but use nothing that is not for Departed. They are dialled by Visit alone.
+// SetDeparted sets the boxes that have left the circle and may want to rejoin. They may connect,
+// but may use only protocols registered with [AllowDeparted]. The host dials them only in
+// [Host.ConnectDeparted].
 func (h *Host) SetDeparted(boxes []ident.BoxID) error {
 	if len(boxes) > MaxDeparted {
 		return fmt.Errorf("set departed: %d boxes: more than %d", len(boxes), MaxDeparted)
@@ -141,10 +146,10 @@ func (h *Host) SetDeparted(boxes []ident.BoxID) error {
 	return nil
 }
 
-// MaxDeparted bounds the boxes that SetDeparted takes.
+// MaxDeparted is the maximum number of boxes that [Host.SetDeparted] accepts.
 const MaxDeparted = 1024
 
-// closeDisallowedConns closes the connections of those who may not stay.
+// closeDisallowedConns closes all connections that the access policy does not allow.
 func (h *Host) closeDisallowedConns() {
 	for _, c := range h.libp2pHost.Network().Conns() {
 		if !h.accessPolicy.canStayConnected(toBoxID(c.RemotePeer())) {
@@ -153,7 +158,7 @@ func (h *Host) closeDisallowedConns() {
 	}
 }
 
-// superviseLinks runs one goroutine per link until ctx ends.
+// superviseLinks runs one goroutine per link until ctx is done.
 func (h *Host) superviseLinks(ctx context.Context, wg *sync.WaitGroup) {
 	t := time.NewTicker(linkCheckInterval)
 	defer t.Stop()
@@ -173,12 +178,12 @@ func (h *Host) superviseLinks(ctx context.Context, wg *sync.WaitGroup) {
 			return
 		case <-h.membersChanged:
 		case <-t.C:
-			h.closeDisallowedConns() // doors close by themselves
+			h.closeDisallowedConns() // pairing windows expire without an event
 		}
 	}
 }
 
-// wakeLink has the link of a box looked at.
+// wakeLink wakes the goroutine that maintains the link to box.
 func (h *Host) wakeLink(box ident.BoxID) {
 	h.mu.Lock()
 	l := h.links[box]
@@ -188,8 +193,9 @@ func (h *Host) wakeLink(box ident.BoxID) {
 	}
 }
 
-// notifyNewRoute has a box that is not reached directly dialled without delay. A dial on the
-// old ways gets a moment to succeed, and is then ended for one on all.
+// notifyNewRoute signals that a new address or relay is known for box. Unless the box is directly
+// connected, it is then dialled without backoff. A dial in progress gets a short grace period to
+// succeed and is then cancelled, so that the next dial can use all routes.
 func (h *Host) notifyNewRoute(box ident.BoxID) {
 	h.mu.Lock()
 	l := h.links[box]
@@ -203,7 +209,7 @@ func (h *Host) notifyNewRoute(box ident.BoxID) {
 	}
 }
 
-// wakeAllLinks has all links looked at.
+// wakeAllLinks wakes the goroutines of all links.
 func (h *Host) wakeAllLinks() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -212,7 +218,8 @@ func (h *Host) wakeAllLinks() {
 	}
 }
 
-// runLinkLoop looks at the link whenever something happened or was due, until ctx ends.
+// runLinkLoop maintains the link whenever it is woken or its timer fires. It runs until ctx is
+// done.
 func (h *Host) runLinkLoop(ctx context.Context, wg *sync.WaitGroup, l *memberLink) {
 	defer l.stop()
 	t := time.NewTimer(0)
@@ -231,7 +238,8 @@ func (h *Host) runLinkLoop(ctx context.Context, wg *sync.WaitGroup, l *memberLin
 	}
 }
 
-// maintainLink does what the link needs now and returns when to look again.
+// maintainLink performs the work that is due for the link and returns the delay until the next
+// check.
 func (h *Host) maintainLink(ctx context.Context, l *memberLink) time.Duration {
 	state, conns := h.connectionsTo(l.peer)
 	h.updateLinkState(l, state)
@@ -252,7 +260,8 @@ func (h *Host) maintainLink(ctx context.Context, l *memberLink) time.Duration {
 	}
 }
 
-// notifyNewRelay has everybody who is not reached dialled through a member that now is.
+// notifyNewRelay redials all disconnected members, because relay has just become directly connected
+// and may be able to relay to them.
 func (h *Host) notifyNewRelay(relay ident.BoxID) {
 	for _, l := range h.Links() {
 		if l.State == LinkDown && l.Box != relay {
@@ -261,8 +270,8 @@ func (h *Host) notifyNewRelay(relay ident.BoxID) {
 	}
 }
 
-// connectionsTo returns how the peer is connected, and the connections of that kind first.
-// Those through strangers do not count.
+// connectionsTo returns the link state of p and its open connections, direct ones first. It ignores
+// connections through public relays.
 func (h *Host) connectionsTo(p peer.ID) (LinkState, []network.Conn) {
 	conns := slices.DeleteFunc(h.libp2pHost.Network().ConnsToPeer(p), func(c network.Conn) bool { return c.IsClosed() || c.Stat().Limited })
 	if len(conns) == 0 {
@@ -275,7 +284,7 @@ func (h *Host) connectionsTo(p peer.ID) (LinkState, []network.Conn) {
 	return LinkRelayed, conns
 }
 
-// compareTrueFirst puts true before false.
+// compareTrueFirst is a comparison function that sorts true before false.
 func compareTrueFirst(a, b bool) int {
 	switch {
 	case a == b:
@@ -286,7 +295,8 @@ func compareTrueFirst(a, b bool) int {
 	return 1
 }
 
-// updateLinkState logs a change of state once.
+// updateLinkState logs a change of the link's state and updates its timers and relay reservation.
+// It does nothing if the state is unchanged.
 func (h *Host) updateLinkState(l *memberLink, state LinkState) {
 	if state == l.state {
 		return
@@ -296,7 +306,7 @@ func (h *Host) updateLinkState(l *memberLink, state LinkState) {
 		l.connectedAt = time.Now()
 	}
 	l.state = state
-	l.nextUpgrade = time.Now().Add(firstUpgradeDelay) // libp2p punches by itself first
+	l.nextUpgrade = time.Now().Add(firstUpgradeDelay) // libp2p makes its own hole punch first
 	if state == LinkDirect {
 		trySignal(h.reachabilitySignal)
 		h.notifyNewRelay(l.box)
@@ -304,7 +314,7 @@ func (h *Host) updateLinkState(l *memberLink, state LinkState) {
 	}
 	l.nextDial = time.Time{}
 	if state == LinkDown && time.Since(l.connectedAt) < minStableConnAge {
-		l.recordDialFailure() // the other side hangs up: it must not be called without a pause
+		l.recordDialFailure() // the peer keeps disconnecting, so back off before redialling
 	}
 	h.mu.Lock()
 	if state == LinkDown && l.firstUnansweredConn.Equal(l.lastUnansweredConn) {
@@ -316,7 +326,7 @@ func (h *Host) updateLinkState(l *memberLink, state LinkState) {
 	trySignal(h.republishSignal)
 }
 
-// Links returns how each member is reached, sorted by name of the box.
+// Links returns the connection status of each member, sorted by box ID.
 func (h *Host) Links() []Link {
 	h.mu.Lock()
 	links := make([]*memberLink, 0, len(h.links))

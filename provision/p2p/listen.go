@@ -28,11 +28,11 @@ import (
 	"redhen/provision/p2p/netaddr"
 )
 
-// directDialTimeout bounds each step of a hole punch: a try to dial straight, then
-// up to three punches. A friend who can be dialled answers well within it.
+// directDialTimeout limits each step of a hole punch, which consists of one direct dial and up to
+// three punches. A reachable box answers well within this time.
 const directDialTimeout = 1500 * time.Millisecond
 
-// listen makes the libp2p host and has it listen on one port for TCP and QUIC.
+// listen creates the libp2p host and makes it listen on one port for both TCP and QUIC.
 func (h *Host) listen() error {
 	port := uint16(h.cfg.Port)
 	for try := 0; ; try++ {
@@ -52,9 +52,9 @@ func (h *Host) listen() error {
 	}
 }
 
-// findFreePort checks that port is free for TCP and UDP, or finds one that is when it
-// is 0. libp2p shares TCP ports (SO_REUSEPORT), so that without this check two
-// boxes on one port would silently take each other's connections.
+// findFreePort checks that port is free for both TCP and UDP, or finds such a port if port is 0.
+// libp2p opens TCP ports with SO_REUSEPORT. Without this check, two boxes on the same port would
+// silently take each other's connections.
 func findFreePort(ip netip.Addr, port uint16) (uint16, error) {
 	host := ""
 	if ip.IsValid() {
@@ -87,8 +87,8 @@ func wrapListenError(proto, at string, err error) error {
 	return fmt.Errorf("listen on %s %s: %w", proto, at, err)
 }
 
-// startLibp2pHost makes a libp2p host on the port. Every address must listen, except that
-// IPv6 may be missing on a machine.
+// startLibp2pHost creates a libp2p host that listens on port. It fails if it cannot listen on every
+// address, except that the machine may lack IPv6.
 func (h *Host) startLibp2pHost(port uint16) (host.Host, error) {
 	opts, err := h.libp2pOptions()
 	if err != nil {
@@ -113,7 +113,8 @@ func (h *Host) startLibp2pHost(port uint16) (host.Host, error) {
 	return lh, nil
 }
 
-// libp2pOptions are libp2p's settings, away from those made for a huge public network.
+// libp2pOptions returns the libp2p configuration. It overrides the defaults that were designed for
+// a large public network.
 func (h *Host) libp2pOptions() ([]libp2p.Option, error) {
 	key, err := crypto.UnmarshalEd25519PrivateKey(ed25519.NewKeyFromSeed(h.cfg.Key.Seed()))
 	if err != nil {
@@ -134,14 +135,14 @@ func (h *Host) libp2pOptions() ([]libp2p.Option, error) {
 		libp2p.ResourceManager(limits),
 		libp2p.ConnectionManager(&connmgr.NullConnMgr{}),
 		libp2p.ConnectionGater(h.accessPolicy),
-		libp2p.NoListenAddrs, // start listens, so that a refused port is an error
+		libp2p.NoListenAddrs, // startLibp2pHost listens instead, so that a failure is an error
 		libp2p.EnableRelay(),
-		libp2p.ForceReachabilityPrivate(), // no AutoNAT: it asks strangers
+		libp2p.ForceReachabilityPrivate(), // disables AutoNAT, which would ask unknown peers
 		libp2p.DisableMetrics(),
 		libp2p.UserAgent("redhen"),
 		libp2p.SwarmOpts(swarm.WithDialRanker(rankDialAddrs)),
 		libp2p.AddrsFactory(addrFilter.filter),
-		// The black-hole detectors take friends who are off for a dead network.
+		// The black-hole detectors would mistake members that are offline for a broken network.
 		libp2p.UDPBlackHoleSuccessCounter(nil),
 		libp2p.IPv6BlackHoleSuccessCounter(nil),
 		clockIndependentSecurity,
@@ -157,8 +158,8 @@ func (h *Host) libp2pOptions() ([]libp2p.Option, error) {
 	return append(opts, libp2p.Transport(tcp.NewTCPTransport)), nil
 }
 
-// newEphemeralHost makes a host that listens nowhere, under a fresh name, for dials that must
-// not come from our own port or bear our own name.
+// newEphemeralHost creates a dial-only host with a random identity. It is used for dials that must
+// not come from the port or the peer ID of this box.
 func (h *Host) newEphemeralHost(more ...libp2p.Option) (host.Host, error) {
 	limits, err := newResourceManager()
 	if err != nil {
@@ -189,8 +190,9 @@ func (h *Host) newEphemeralHost(more ...libp2p.Option) (host.Host, error) {
 	return s, nil
 }
 
-// identifyAddrFilter keeps guessed public addresses out of what identify tells others: a
-// peer that knows one dials it in vain before it punches. Guesses travel in signed records.
+// identifyAddrFilter removes guessed public addresses from the addresses that the identify protocol
+// advertises. A peer that knows such an address would waste time dialling it before hole punching.
+// Guessed addresses are distributed in signed address records instead.
 type identifyAddrFilter struct {
 	net atomic.Pointer[network.Network]
 }
@@ -209,9 +211,9 @@ func (p *identifyAddrFilter) filter(addrs []ma.Multiaddr) []ma.Multiaddr {
 	})
 }
 
-// newResourceManager bounds what peers can make a board of 512 MB spend. The memory is that
-// of full windows, which QUIC and yamux reserve before they are used: a stream over
-// TCP counts 256 KiB at once, so one member gets about 500.
+// newResourceManager creates a resource manager that limits what peers can consume on a board with
+// 512 MB of RAM. The memory limits count full flow-control windows, which QUIC and yamux reserve up
+// front. A stream over TCP immediately counts as 256 KiB, so one member can open about 500.
 func newResourceManager() (network.ResourceManager, error) {
 	const maxSystemStreams = 8192
 	cfg := rcmgr.PartialLimitConfig{
@@ -236,7 +238,8 @@ func newResourceManager() (network.ResourceManager, error) {
 		rcmgr.WithLimitPerSubnet(perIP, perNet))
 }
 
-// startServices starts relaying for members and hole punching.
+// startServices starts the relay service for members and looks up the identify service that hole
+// punching needs.
 func (h *Host) startServices() error {
 	n := h.libp2pHost.Network()
 	h.addrFilter.net.Store(&n)
@@ -246,7 +249,7 @@ func (h *Host) startServices() error {
 	}
 	h.identifyService = own.IDService()
 	res := relay.DefaultResources()
-	res.Limit = nil // raft and files pass through: no end after 128 KiB
+	res.Limit = nil // Raft messages and files are relayed, so lift the 128 KiB limit
 	res.BufferSize = 64 << 10
 	res.MaxReservations = 2 * MaxMembers
 	res.MaxReservationsPerIP = 2 * MaxMembers
@@ -259,8 +262,9 @@ func (h *Host) startServices() error {
 	return nil
 }
 
-// startHolePunching starts hole punching once we know a public address of ours: started
-// before, libp2p's service looks for one every 5 s only. It is called by one goroutine.
+// startHolePunching starts the hole punching service once a public address of this box is known. If
+// it were started earlier, the libp2p service would check for an address only every 5 s. Only one
+// goroutine calls this method.
 func (h *Host) startHolePunching() {
 	if h.holePuncher() != nil || len(h.holePunchAddrs()) == 0 {
 		return
@@ -287,7 +291,7 @@ func (h *Host) startHolePunching() {
 	}
 }
 
-// holePuncher returns the service of hole punching, nil before we know an address.
+// holePuncher returns the hole punching service, or nil if no public address is known yet.
 func (h *Host) holePuncher() *holepunch.Service {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -13,12 +13,12 @@ import (
 
 const (
 	mdnsServiceName = "_redhen-box._udp"
-	mdnsRetryDelay  = time.Minute // after the network had no multicast
+	mdnsRetryDelay  = time.Minute // retry delay if the network has no multicast
 )
 
-// runMDNSDiscovery announces this box on the local network and learns where others are,
-// anew when the machine's addresses change. A network without multicast costs
-// only a try a minute.
+// runMDNSDiscovery announces this box on the local network and discovers other boxes. It restarts
+// when the machine's addresses change. On a network without multicast it retries only once a
+// minute.
 func (h *Host) runMDNSDiscovery(ctx context.Context) {
 	errorLogged := false
 	for ctx.Err() == nil {
@@ -36,10 +36,12 @@ func (h *Host) runMDNSDiscovery(ctx context.Context) {
 	}
 }
 
-// mdnsNotifee hears of boxes on the local network: only a hint, proved by connecting.
+// mdnsNotifee receives mDNS discovery results. They are only hints, which are verified by
+// connecting.
 type mdnsNotifee struct{ h *Host }
 
-// HandlePeerFound takes the hint when it is about a member, or one that was.
+// HandlePeerFound stores the discovered addresses as hints if the peer is a member, a pairing
+// partner or a departed box.
 func (f mdnsNotifee) HandlePeerFound(info peer.AddrInfo) {
 	box := toBoxID(info.ID)
 	if !f.h.accessPolicy.isMemberOrPartner(box) && !f.h.accessPolicy.isDeparted(box) {

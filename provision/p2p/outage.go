@@ -2,12 +2,13 @@ package p2p
 
 import "time"
 
-// MaxSimulatedOutage is the longest for which a host plays dead.
+// MaxSimulatedOutage is the longest outage that [Host.SimulateOutage] simulates.
 const MaxSimulatedOutage = 2 * time.Minute
 
-// SimulateOutage closes all links and refuses every box, member or not, for d, at most
-// MaxSimulatedOutage: to the others it is as if the house had burned. It ends by itself and
-// with the program, since nothing of it is kept; the links are then made again.
+// SimulateOutage closes all links and refuses every box, member or not, for d or
+// [MaxSimulatedOutage], whichever is shorter. To other boxes it looks as if the house had burned
+// down. The outage is not persisted, so it ends when the time is up or the process exits. The links
+// are then re-established.
 func (h *Host) SimulateOutage(d time.Duration) {
 	d = min(d, MaxSimulatedOutage)
 	h.log.Info("plays dead", "for", d)
@@ -17,7 +18,7 @@ func (h *Host) SimulateOutage(d time.Duration) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		for _, l := range h.links {
-			l.hasNewRoute.Store(true) // it is dialled without delay
+			l.hasNewRoute.Store(true) // redial without backoff
 			trySignal(l.wake)
 		}
 	})
@@ -29,7 +30,8 @@ func (g *accessPolicy) setOutageUntil(until time.Time) {
 	g.outageUntil = until
 }
 
-// isSimulatingOutage reports whether nobody at all is let in, or called.
+// isSimulatingOutage reports whether a simulated outage is in effect. During an outage the host
+// neither accepts nor dials any connection.
 func (g *accessPolicy) isSimulatingOutage() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -8,7 +8,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 )
 
-// A host that plays dead is reached by nobody and reaches nobody, and is back by itself.
+// TestSimulateOutage_DisconnectsAndRecovers checks that a host neither accepts nor makes
+// connections during a simulated outage, and that it reconnects on its own afterwards.
 func TestSimulateOutage_DisconnectsAndRecovers(t *testing.T) {
 	a, b := newTestHost(t, Config{}), newTestHost(t, Config{})
 	startHost(t, a)
@@ -19,7 +20,7 @@ func TestSimulateOutage_DisconnectsAndRecovers(t *testing.T) {
 	const outageDuration = 4 * time.Second
 	var connectCount atomic.Int64
 	a.libp2pHost.Network().Notify(&network.NotifyBundle{ConnectedF: func(network.Network, network.Conn) { connectCount.Add(1) }})
-	time.Sleep(minStableConnAge) // the link has lasted
+	time.Sleep(minStableConnAge) // let the link become stable
 	begun := time.Now()
 	b.SimulateOutage(outageDuration)
 	waitFor(t, a, "apart", func() bool { return a.linkStateTo(b.Self()) == LinkDown })
@@ -27,12 +28,12 @@ func TestSimulateOutage_DisconnectsAndRecovers(t *testing.T) {
 		_, err := b.Open(t.Context(), a.Self(), heartbeatProtocol)
 		n := len(b.libp2pHost.Network().Conns())
 		if time.Since(begun) >= outageDuration {
-			break // the machine was busy with something else
+			break // the machine was busy and the outage is already over
 		}
 		if err == nil || n != 0 {
 			t.Fatalf("it opens a stream: %v; it has %d connections", err, n)
 		}
-		time.Sleep(20 * time.Millisecond) // real sockets
+		time.Sleep(20 * time.Millisecond) // polling, because the sockets are real
 	}
 	if n := connectCount.Load(); n > 12 {
 		t.Errorf("the other box called %d times", n)
@@ -43,7 +44,8 @@ func TestSimulateOutage_DisconnectsAndRecovers(t *testing.T) {
 	}
 }
 
-// Nobody is turned into a corpse: the time is bounded.
+// TestSimulateOutage_LimitsDuration checks that a simulated outage expires and lasts at most
+// MaxSimulatedOutage.
 func TestSimulateOutage_LimitsDuration(t *testing.T) {
 	g := newAccessPolicy("")
 	g.setOutageUntil(time.Now().Add(-time.Second))

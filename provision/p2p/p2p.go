@@ -1,5 +1,15 @@
-// Package p2p is the libp2p host of a box: who may connect, how the boxes of a
-// circle find and reach each other, and streams between them that come back by themselves.
+// Package p2p implements the libp2p host of a box. It controls which peers may connect, finds the
+// other boxes of the circle, keeps a self-repairing link to each of them, and provides streams over
+// those links.
+//
+// The members of the circle are the active boxes of its roster, the chain of signed membership
+// changes. Other peers may connect for pairing while a pairing window is open, which is the case
+// while a ticket (an invitation to join) is valid.
+//
+// A box that cannot be dialled directly is reached through a relay. Every member relays for the
+// other members. A rented relay is a server outside the circle that relays for the circles that its
+// operator allows. A public relay is a peer of the public DHT that is used only for pairing and
+// hole punching.
 package p2p
 
 import (
@@ -27,53 +37,54 @@ import (
 	"redhen/provision/p2p/relayauth"
 )
 
-// MaxMembers is the largest number of boxes in a circle.
+// MaxMembers is the maximum number of boxes in a circle.
 const MaxMembers = 64
 
 var (
-	// ErrNoLink says that the box is not connected at this moment. The host keeps
-	// trying by itself; Changed tells when it is worth trying again.
+	// ErrNoLink indicates that the box is not currently connected. The host keeps reconnecting on
+	// its own, and [Host.Changed] signals when a retry is worthwhile.
 	ErrNoLink = errors.New("no link to the box")
-	// ErrNotMember says that the box is neither a member nor a box we are pairing with.
+	// ErrNotMember indicates that the box is neither a member nor a pairing partner.
 	ErrNotMember = errors.New("not a member of the circle")
-	// ErrPortInUse says that another program listens on the port.
+	// ErrPortInUse indicates that another program is listening on the port.
 	ErrPortInUse = errors.New("port is used by another program")
-	// ErrClosed says that the host has ended.
+	// ErrClosed indicates that the host has been closed.
 	ErrClosed = errors.New("host is closed")
 )
 
-// Config says how a box meets others. Zero values mean the default.
+// Config configures a [Host]. Zero values select the defaults.
 type Config struct {
-	Key                ident.Key     // the box's key; needed
-	Port               int           // TCP and UDP port; 0 = any free one (the same for both)
-	ListenIP           netip.Addr    // the one address to listen on; zero = all of the machine
-	AdvertiseLoopback  bool          // tell others the loopback address: circles on one machine (implied by a loopback ListenIP)
-	Dir                string        // where the address book is kept; "" = in memory only
-	MDNS               bool          // find members on the local network
-	PortMap            bool          // ask the router for a port
-	ExtraTCPPorts      []int         // more ports to ask the router for, of other doors on this machine
-	WantsExtraTCPPorts func() bool   // whether ExtraTCPPorts is wanted at this moment; nil: never
-	HeartbeatInterval  time.Duration // time between two beats on a connection; 0 = 1 s. Three missed ones close it. See Heard.
-	Logger             *slog.Logger  // nil = none
+	Key                ident.Key     // the box's key; required
+	Port               int           // port for both TCP and UDP; 0 picks a free one
+	ListenIP           netip.Addr    // the only address to listen on; zero means all
+	AdvertiseLoopback  bool          // advertise loopback, for circles on one machine; implied by a loopback ListenIP
+	Dir                string        // directory of the address book; "" keeps it in memory only
+	MDNS               bool          // discover members on the local network
+	PortMap            bool          // ask the router to forward the port
+	ExtraTCPPorts      []int         // more TCP ports to forward, for other listeners on this machine
+	WantsExtraTCPPorts func() bool   // reports whether ExtraTCPPorts are wanted now; nil means never
+	HeartbeatInterval  time.Duration // default 1 s; three misses close a connection; see [Host.RecordActivity]
+	Logger             *slog.Logger  // nil disables logging
 
-	// FindRouter finds the router to ask; nil = by UPnP and NAT-PMP on the local network.
+	// FindRouter discovers the router to ask for port mappings. If it is nil, [portmap.Discover]
+	// searches the local network.
 	FindRouter func(context.Context) (portmap.Mapper, error)
 
-	// DHTFallback lets strangers help while no member can be reached from outside, or an
-	// invite is out (SetDHTFallback changes it); Bootstrap is whom to ask first, nil =
-	// the public DHT's own.
+	// DHTFallback enables the use of the public DHT while no member is reachable from the internet
+	// or an invitation is pending. [Host.SetDHTFallback] changes it at run time. BootstrapPeers are
+	// the DHT peers to contact first; nil selects the defaults of the public DHT.
 	DHTFallback    bool
 	BootstrapPeers []peer.AddrInfo
 
-	// RelayForCircles makes the host a rented relay for these circles: it belongs to none.
-	// Nil = a box.
+	// RelayForCircles makes the host a rented relay that serves these circles and belongs to none
+	// of them. It is nil for a box.
 	RelayForCircles []ident.CircleID
-	// RelayDailyByteLimit is how many bytes a rented relay passes on for each circle in a day; 0 =
-	// no bound.
+	// RelayDailyByteLimit is the number of bytes that a rented relay forwards per circle and day.
+	// Zero means no limit.
 	RelayDailyByteLimit int64
 
-	// TransportOverrides replaces the operating system's sockets, for QUIC and for TCP: a
-	// simulated internet (package p2ptest).
+	// TransportOverrides replaces the operating system's sockets for QUIC and TCP. Package p2ptest
+	// uses it to run hosts on a simulated internet.
 	TransportOverrides []libp2p.Option
 }
 
@@ -99,8 +110,8 @@ func (c *Config) validate() error {
 	return nil
 }
 
-// Stream is one ordered, encrypted, two-way stream of bytes to another box. Close
-// ends the writing side and frees the stream; Reset throws it away on both sides.
+// Stream is an ordered, encrypted, bidirectional byte stream to another box. Close ends the writing
+// side and releases the stream. Reset aborts the stream on both sides.
 type Stream interface {
 	io.ReadWriteCloser
 	CloseWrite() error
@@ -112,26 +123,28 @@ type Stream interface {
 
 var _ Stream = network.Stream(nil)
 
-// Access says who may open streams of a protocol.
+// Access specifies which peers may open streams for a protocol.
 type Access int
 
 const (
-	// AllowMembers are the boxes given to SetMembers, and nobody else.
+	// AllowMembers admits only the boxes passed to [Host.SetMembers].
 	AllowMembers Access = iota
-	// AllowPairing includes strangers while the door is open, and the boxes we pair with.
+	// AllowPairing admits members, pairing partners and, while the pairing window is open, unknown
+	// peers.
 	AllowPairing
-	// allowTenants are the boxes of the circles that a relay serves, all is everybody who
-	// has connected to it.
+	// allowTenants admits the boxes of the circles that a rented relay serves. allowAllRelayClients
+	// admits every peer that has connected to a rented relay.
 	allowTenants
 	allowAllRelayClients
-	// AllowDeparted are the members and the boxes given to SetDeparted.
+	// AllowDeparted admits members and the boxes passed to [Host.SetDeparted].
 	AllowDeparted
-	// AllowRentedRelays are the members and the rented relays that we know: they bring visitors.
+	// AllowRentedRelays admits members and known rented relays, both of which forward visitors from
+	// the internet.
 	AllowRentedRelays
 )
 
-// Host is the one libp2p host of a box. Its methods may be called from any
-// goroutine, before, during and after Run.
+// Host is the single libp2p host of a box. Its methods may be called from any goroutine before,
+// during and after [Host.Run].
 type Host struct {
 	cfg             Config
 	log             *slog.Logger
@@ -147,36 +160,38 @@ type Host struct {
 	addrBook        *addrbook.Book
 
 	mu                sync.Mutex
-	handlers          map[string]streamHandler         // by protocol
+	handlers          map[string]streamHandler         // keyed by protocol
 	installHandler    func(streamHandler)              // nil before Run
-	connStates        map[network.Conn]*connState      // watched connections
+	connStates        map[network.Conn]*connState      // connections that carry heartbeats
 	links             map[ident.BoxID]*memberLink      // one per member
-	addrHints         map[ident.BoxID][]netip.AddrPort // unsigned: from pairing and mDNS
-	relayReservations map[ident.BoxID]time.Time        // where we hold a reservation, until when
-	observedAddrs     map[netip.AddrPort]int           // our public QUIC addresses, as counted connections see them
+	addrHints         map[ident.BoxID][]netip.AddrPort // unsigned addresses from pairing and mDNS
+	relayReservations map[ident.BoxID]time.Time        // expiry of our reservation at each member
+	observedAddrs     map[netip.AddrPort]int           // our public QUIC addresses, with the number of connections reporting each
 	portMapStatus     portmap.Status
-	mappedAddrs       []netip.AddrPort // our port on the outside of the router
+	mappedAddrs       []netip.AddrPort // external addresses that the router forwards to our port
 	lastDialBack      dialBackOutcome
-	holePunchService  *holepunch.Service // nil before we know a public address of ours
+	holePunchService  *holepunch.Service // nil until a public address of ours is known
 	dhtFallback       dhtFallback
 	rentedRelays      rentedRelayState
 	changed           chan struct{} // closed at the next change
 	closed            bool
 
-	heartbeatsForcedAt time.Time // see Measure
+	heartbeatsForcedAt time.Time // time of the last ForceHeartbeats call
 
 	membersChanged     chan struct{} // capacity 1: the members changed
-	republishSignal    chan struct{} // capacity 1: our own addresses may have changed
-	reachabilitySignal chan struct{} // capacity 1: whether we are reached from outside may have changed
+	republishSignal    chan struct{} // capacity 1: our addresses may have changed
+	reachabilitySignal chan struct{} // capacity 1: our reachability may have changed
 }
 
+// streamHandler is a stream handler registered with [Host.Handle].
 type streamHandler struct {
 	protocol string
 	access   Access
 	fn       func(context.Context, ident.BoxID, Stream)
 }
 
-// New listens and is then ready to Run. A taken port gives ErrPortInUse.
+// New creates a host that is listening and ready for [Host.Run]. It returns [ErrPortInUse] if
+// another program uses the port.
 func New(cfg Config) (*Host, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
@@ -215,14 +230,15 @@ func New(cfg Config) (*Host, error) {
 	return h, nil
 }
 
-// Self returns the name of this box.
+// Self returns the ID of this box.
 func (h *Host) Self() ident.BoxID { return h.self }
 
-// Port returns the port on which the host listens, for both TCP and QUIC.
+// Port returns the port on which the host listens for both TCP and QUIC.
 func (h *Host) Port() int { return int(h.port) }
 
-// Run keeps the links of the circle until ctx ends, then closes the host and
-// returns nil. Handlers serve only while it runs. It is called once.
+// Run maintains the links to all members until ctx is done. It then closes the host and returns the
+// error from Close, which is normally nil. Stream handlers are served only while Run is running.
+// Run must be called only once.
 func (h *Host) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -249,7 +265,8 @@ func (h *Host) Run(ctx context.Context) error {
 	return err
 }
 
-// Close ends the host. It is for a host that never ran; Run closes by itself.
+// Close shuts the host down. It is needed only for a host that was never run, because [Host.Run]
+// closes the host itself.
 func (h *Host) Close() error {
 	h.mu.Lock()
 	closed := h.closed
@@ -268,8 +285,9 @@ func (h *Host) Close() error {
 	return nil
 }
 
-// Handle serves the streams that other boxes open with the protocol. fn runs in
-// its own goroutine; when it returns the stream is closed. ctx ends with Run.
+// Handle registers fn for the streams that other boxes open with the protocol. Each call of fn runs
+// in its own goroutine, and the stream is closed when fn returns. The ctx passed to fn is cancelled
+// when [Host.Run] ends.
 func (h *Host) Handle(protocol string, access Access, fn func(ctx context.Context, from ident.BoxID, s Stream)) {
 	hd := streamHandler{protocol, access, fn}
 	h.mu.Lock()
@@ -281,7 +299,8 @@ func (h *Host) Handle(protocol string, access Access, fn func(ctx context.Contex
 	}
 }
 
-// installHandlers installs the handlers: those known now and those that follow.
+// installHandlers installs the stream handlers registered so far and arranges for later ones to be
+// installed.
 func (h *Host) installHandlers(ctx context.Context, wg *sync.WaitGroup) {
 	h.Handle(heartbeatProtocol, AllowMembers, h.handleHeartbeats)
 	h.Handle(addrBookProtocol, AllowMembers, h.handleRecords)
@@ -321,8 +340,8 @@ func (h *Host) installHandlers(ctx context.Context, wg *sync.WaitGroup) {
 	h.accessPolicy.handlersReady.Store(true)
 }
 
-// trackHandler counts a goroutine that libp2p made, so that Run waits for it too. It
-// reports false once the host is closed.
+// trackHandler adds a goroutine started by libp2p to wg, so that Run waits for it too. It returns
+// false if the host is closed.
 func (h *Host) trackHandler(wg *sync.WaitGroup) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -332,8 +351,8 @@ func (h *Host) trackHandler(wg *sync.WaitGroup) bool {
 	return !h.closed
 }
 
-// Open opens a stream to a connected box. It never waits for a link: without one
-// it returns ErrNoLink at once.
+// Open opens a stream to a connected box. It never waits for a link: if there is none, it returns
+// [ErrNoLink] immediately.
 func (h *Host) Open(ctx context.Context, to ident.BoxID, proto string) (Stream, error) {
 	if !h.accessPolicy.isMemberOrPartner(to) && !h.accessPolicy.isDeparted(to) && !h.accessPolicy.tenants.IsTenant(to) {
 		return nil, fmt.Errorf("open %s to %s: %w", proto, to.Short(), ErrNotMember)
@@ -342,7 +361,7 @@ func (h *Host) Open(ctx context.Context, to ident.BoxID, proto string) (Stream, 
 	if err != nil {
 		return nil, ident.ErrInvalidBoxID
 	}
-	// A stranger's relay is for pairing and punching, never for a link.
+	// A connection through a public relay serves pairing and hole punching, but never as a link.
 	if state, _ := h.connectionsTo(p); state == LinkDown && (h.accessPolicy.isMember(to) || h.libp2pHost.Network().Connectedness(p) == network.NotConnected) {
 		return nil, fmt.Errorf("open %s to %s: %w", proto, to.Short(), ErrNoLink)
 	}
@@ -361,13 +380,14 @@ func (h *Host) Open(ctx context.Context, to ident.BoxID, proto string) (Stream, 
 	return s, nil
 }
 
-// Changed is closed at the next change of a link, an address or the members.
+// Changed returns a channel that is closed at the next change of a link, an address or the members.
 func (h *Host) Changed() <-chan struct{} {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.changed
 }
 
+// notifyChanged wakes all callers that wait on [Host.Changed].
 func (h *Host) notifyChanged() {
 	h.mu.Lock()
 	close(h.changed)
@@ -375,7 +395,8 @@ func (h *Host) notifyChanged() {
 	h.mu.Unlock()
 }
 
-// trySignal puts a token into a channel of capacity 1, if none is there.
+// trySignal sends on a channel of capacity 1 without blocking. It does nothing if a signal is
+// already pending.
 func trySignal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:

@@ -14,7 +14,7 @@ import (
 	"redhen/provision/ident"
 )
 
-// testTimeout is for what takes a moment on a machine that has nothing else to do.
+// testTimeout is a generous timeout for operations that take only a moment on an idle machine.
 const testTimeout = 2 * time.Minute
 
 var loopbackIP = netip.MustParseAddr("127.0.0.1")
@@ -28,7 +28,7 @@ func newTestKey(t testing.TB) ident.Key {
 	return k
 }
 
-// newTestHost is a host on real loopback sockets.
+// newTestHost creates a host on real loopback sockets.
 func newTestHost(t testing.TB, cfg Config) *Host {
 	t.Helper()
 	if cfg.Key.IsZero() {
@@ -46,8 +46,8 @@ func newTestHost(t testing.TB, cfg Config) *Host {
 	return h
 }
 
-// startHost runs the host until the returned function is called or the test ends. It serves
-// when run returns: nobody is let in before.
+// startHost runs the host until stop is called or the test ends. It returns once the handlers are
+// installed, because the host refuses all connections before that.
 func startHost(t testing.TB, h *Host) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -65,7 +65,7 @@ func startHost(t testing.TB, h *Host) (stop func()) {
 		}
 	}
 	t.Cleanup(stop)
-	for begun := time.Now(); !h.accessPolicy.handlersReady.Load(); time.Sleep(time.Millisecond) { // real sockets
+	for begun := time.Now(); !h.accessPolicy.handlersReady.Load(); time.Sleep(time.Millisecond) { // polling, because the sockets are real
 		if time.Since(begun) > testTimeout {
 			t.Fatal("it does not serve")
 		}
@@ -81,7 +81,7 @@ func membersOf(hosts ...*Host) []Member {
 	return out
 }
 
-// formCircle makes the hosts members of one circle that know each other's addresses.
+// formCircle makes the hosts members of one circle and gives each of them the others' addresses.
 func formCircle(t testing.TB, hosts ...*Host) {
 	t.Helper()
 	for _, h := range hosts {
@@ -94,7 +94,7 @@ func formCircle(t testing.TB, hosts ...*Host) {
 	}
 }
 
-// waitFor waits until a change of h makes cond true.
+// waitFor waits until cond is true, checking it after every change of h.
 func waitFor(t testing.TB, h *Host, what string, cond func() bool) {
 	t.Helper()
 	timeout := time.After(testTimeout)
@@ -127,7 +127,7 @@ func waitForDirectLink(t testing.TB, h, to *Host) {
 
 func echoHandler(_ context.Context, _ ident.BoxID, s Stream) { io.Copy(s, s); s.CloseWrite() }
 
-// sendAndReceive sends text on a new stream and returns what comes back.
+// sendAndReceive sends text on a new stream and returns the reply.
 func sendAndReceive(t testing.TB, h *Host, to ident.BoxID, proto, text string) (string, error) {
 	t.Helper()
 	s, err := h.Open(t.Context(), to, proto)
@@ -191,7 +191,7 @@ func TestHost_RejectsUnknownPeerOnAllProtocols(t *testing.T) {
 		h.Handle("/test/anyone/1", AllowPairing, echoHandler)
 	}
 	formCircle(t, a, b)
-	// The stranger believes to be a member; the others do not.
+	// The stranger considers itself a member, but the other hosts do not.
 	stranger.AddAddrHints(a.Self(), a.Addrs()...)
 	stranger.SetMembers(membersOf(a, b, stranger))
 	for _, h := range []*Host{a, b, stranger} {
@@ -211,7 +211,7 @@ func TestHost_RejectsUnknownPeerOnAllProtocols(t *testing.T) {
 	}
 }
 
-// candidateProtocols are all that a box might serve, ours and libp2p's.
+// candidateProtocols lists all protocols that a box might serve, including libp2p's own.
 func (h *Host) candidateProtocols(ident.BoxID) []string {
 	return []string{"/test/members/1", "/test/anyone/1", heartbeatProtocol, addrBookProtocol,
 		"/ipfs/id/1.0.0", "/ipfs/ping/1.0.0", "/libp2p/circuit/relay/0.2.0/hop", "/libp2p/dcutr"}
@@ -228,7 +228,7 @@ func TestPairingWindow_AllowsOnlyPairingProtocols(t *testing.T) {
 		t.Error("connected while the door was shut")
 	}
 	a.OpenPairingWindow(time.Now().Add(time.Hour))
-	for begun := time.Now(); ; { // on a slow machine the greeting takes longer than it may
+	for begun := time.Now(); ; { // retry, because the handshake can time out on a slow machine
 		err := stranger.ConnectPartner(t.Context(), to)
 		if err == nil {
 			break
@@ -249,7 +249,8 @@ func TestPairingWindow_AllowsOnlyPairingProtocols(t *testing.T) {
 	}
 }
 
-// A box that left may come home by the one protocol that is for it, and by no other.
+// TestHost_DepartedBoxMayOnlyRejoin checks that a departed box can use the protocol registered with
+// AllowDeparted, and no other.
 func TestHost_DepartedBoxMayOnlyRejoin(t *testing.T) {
 	a, b := newTestHost(t, Config{}), newTestHost(t, Config{})
 	formCircle(t, a, b)
@@ -266,7 +267,7 @@ func TestHost_DepartedBoxMayOnlyRejoin(t *testing.T) {
 	try := func(protocol string) error {
 		ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 		defer cancel()
-		for { // b takes a for a member and dials again when it is left
+		for { // host b still treats host a as a member and redials after a disconnect
 			s, err := b.Open(ctx, a.Self(), protocol)
 			if errors.Is(err, ErrNoLink) {
 				waitFor(t, b, "a link", func() bool { return b.linkStateTo(a.Self()) == LinkDirect })
@@ -292,7 +293,7 @@ func TestHost_DepartedBoxMayOnlyRejoin(t *testing.T) {
 			t.Errorf("%s is open to a box that left", protocol)
 		}
 	}
-	if err := a.SetDeparted(nil); err != nil { // stolen, it turned out
+	if err := a.SetDeparted(nil); err != nil { // as if the box turned out to be stolen
 		t.Fatal(err)
 	}
 	waitFor(t, b, "no link any more", func() bool { return b.linkStateTo(a.Self()) != LinkDirect })
@@ -317,8 +318,9 @@ func TestSetMembers_DisconnectsRemovedMember(t *testing.T) {
 	}
 }
 
-// The address book is what lets boxes find each other again that both moved to new ports
-// but one after the other.
+// TestHost_ReconnectsAfterRestartOnNewPort checks that a box that restarts on a new port reconnects
+// using its address book. Two boxes can thus find each other after both change ports, as long as
+// they do so one after the other.
 func TestHost_ReconnectsAfterRestartOnNewPort(t *testing.T) {
 	dirs := []string{t.TempDir(), t.TempDir()}
 	a, b := newTestHost(t, Config{Dir: dirs[0]}), newTestHost(t, Config{Dir: dirs[1]})
@@ -331,7 +333,7 @@ func TestHost_ReconnectsAfterRestartOnNewPort(t *testing.T) {
 	waitFor(t, b, "link lost", func() bool { return b.linkStateTo(a.Self()) == LinkDown })
 
 	restarted := newTestHost(t, Config{Key: a.cfg.Key, Dir: dirs[0]})
-	restarted.SetMembers(membersOf(a, b)) // no hints: the book knows
+	restarted.SetMembers(membersOf(a, b)) // no hints: the address book has the addresses
 	startHost(t, restarted)
 	waitForDirectLink(t, restarted, b)
 	waitFor(t, b, "new record of a", func() bool {

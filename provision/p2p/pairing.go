@@ -14,20 +14,21 @@ import (
 	"redhen/provision/p2p/netaddr"
 )
 
-// PairingTarget is a box that we are not in a circle with (yet), and the ways to it.
+// PairingTarget identifies a box outside this circle and the routes to it.
 type PairingTarget struct {
 	Box       ident.BoxID
 	Addrs     []netip.AddrPort
-	Relay     ident.BoxID    // "" = none
-	RelayAddr netip.AddrPort // where Relay is
+	Relay     ident.BoxID    // empty if there is no relay
+	RelayAddr netip.AddrPort // the address of Relay
 }
 
-// pairingDialTimeout is how long the known ways to a box have, before strangers are asked
-// for newer ones. Without them it is tried again.
+// pairingDialTimeout limits a dial to the known addresses of a box. After a failed dial, the DHT is
+// asked for newer addresses. If the DHT fallback is disabled, the same addresses are tried again.
 const pairingDialTimeout = 8 * time.Second
 
-// ConnectPartner dials a box that is no member, to pair with it. Until Leave, it and its
-// relay may connect to us, and open streams of protocols for Anyone.
+// ConnectPartner dials a box that is not a member in order to pair with it. Until
+// [Host.DisconnectPartner] is called, that box and its relay may connect to this box and open
+// streams for protocols registered with [AllowPairing].
 func (h *Host) ConnectPartner(ctx context.Context, to PairingTarget) error {
 	p, err := peer.Decode(string(to.Box))
 	if err != nil {
@@ -56,20 +57,20 @@ func (h *Host) ConnectPartner(ctx context.Context, to PairingTarget) error {
 	dialCtx, cancel := context.WithTimeout(ctx, pairingDialTimeout)
 	defer cancel()
 	if err := h.dial(dialCtx, p, addrs); err != nil {
-		h.startPairingLookup(to.Box) // strangers may know newer addresses than the ticket
+		h.startPairingLookup(to.Box) // the DHT may have newer addresses than the ticket
 		return fmt.Errorf("connect to %s: %w", to.Box.Short(), err)
 	}
-	// Who refuses us hangs up at once, and has told us nothing of itself.
+	// A box that refuses this one disconnects immediately, without having reported its protocols.
 	if protocols, _ := h.libp2pHost.Peerstore().GetProtocols(p); len(protocols) == 0 || h.libp2pHost.Network().Connectedness(p) == network.NotConnected {
-		h.libp2pHost.Network().ClosePeer(p) // the next try must not take what is about to end for a connection
+		h.libp2pHost.Network().ClosePeer(p) // so that the next attempt does not reuse the closing connection
 		return fmt.Errorf("connect to %s: refused there: %w", to.Box.Short(), ErrNoLink)
 	}
 	return nil
 }
 
-// ConnectDeparted connects to a box that left the circle (SetDeparted), where it was heard of
-// last, as it may have gone on without this one. It does nothing when there is a
-// connection already; ErrNotMember for any other box that is no member.
+// ConnectDeparted connects to a box that has left the circle (see [Host.SetDeparted]) at its last
+// known addresses, because that box may have continued without this one. It does nothing if the box
+// is already connected. Otherwise it returns [ErrNotMember] if the box is not a departed box.
 func (h *Host) ConnectDeparted(ctx context.Context, box ident.BoxID) error {
 	p, err := peer.Decode(string(box))
 	if err != nil {
@@ -97,7 +98,8 @@ func (h *Host) ConnectDeparted(ctx context.Context, box ident.BoxID) error {
 	return nil
 }
 
-// DisconnectPartner ends what Connect began, except with boxes that have become members.
+// DisconnectPartner revokes the access that [Host.ConnectPartner] granted and closes the
+// connections, except to boxes that have become members.
 func (h *Host) DisconnectPartner(to PairingTarget) {
 	h.stopPairingLookup(to.Box)
 	for _, b := range []ident.BoxID{to.Box, to.Relay} {
@@ -106,15 +108,17 @@ func (h *Host) DisconnectPartner(to PairingTarget) {
 	h.closeDisallowedConns()
 }
 
-// OpenPairingWindow lets strangers connect until the time, for protocols that are for
-// Anyone, here and through members that relay to us. A later call replaces it.
+// OpenPairingWindow lets unknown peers connect until the given time, directly or through members
+// that relay to this box. They may use protocols registered with [AllowPairing]. A later call
+// replaces the deadline.
 func (h *Host) OpenPairingWindow(until time.Time) {
 	h.accessPolicy.setPairingWindowEnd(until)
 	trySignal(h.dhtFallback.wake)
 	trySignal(h.republishSignal)
 }
 
-// ClosePairingWindow shuts strangers out again.
+// ClosePairingWindow stops accepting unknown peers and closes the connections that are no longer
+// allowed.
 func (h *Host) ClosePairingWindow() {
 	h.accessPolicy.setPairingWindowEnd(time.Time{})
 	h.closeDisallowedConns()

@@ -7,12 +7,13 @@ import (
 	"redhen/provision/p2p/portmap"
 )
 
-// runPortMapper asks the router to pass our port through, until ctx ends.
+// runPortMapper keeps the port of this host forwarded by the router until ctx is done.
 func (h *Host) runPortMapper(ctx context.Context) {
 	portmap.Manager{FindRouter: h.cfg.FindRouter, Port: h.Port(), ExtraTCPPorts: h.cfg.ExtraTCPPorts, WantsExtraPorts: h.cfg.WantsExtraTCPPorts, OnStatus: h.updatePortMapStatus, Log: h.log}.Run(ctx)
 }
 
-// updatePortMapStatus takes in what the router says now.
+// updatePortMapStatus records the router's current port mapping status and the mapped external
+// addresses.
 func (h *Host) updatePortMapStatus(status portmap.Status, mapped []netip.AddrPort) {
 	h.mu.Lock()
 	previous := h.portMapStatus

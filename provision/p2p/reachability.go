@@ -13,30 +13,32 @@ import (
 	"redhen/provision/p2p/portmap"
 )
 
-// Reachability is what a box knows of its own way out and in.
+// Reachability describes what a box knows about its own connectivity to and from the internet.
 type Reachability struct {
 	Obstacle       addrbook.Obstacle
-	ReachableAddrs []netip.AddrPort // where a member reached it from outside
-	CheckedAt      time.Time        // by a member; zero = never
+	ReachableAddrs []netip.AddrPort // addresses that a member confirmed by dial-back
+	CheckedAt      time.Time        // time of the last dial-back; zero if there was none
 	PortMapStatus  portmap.Status
-	SymmetricNAT   bool // the router gives every destination another port: fewer punches succeed
-	// ClockLag is how far our clock is behind what others signed: neither the internet nor a friend has set it.
+	SymmetricNAT   bool // the NAT uses a different port per destination, so fewer hole punches succeed
+	// ClockLag is how far the local clock is behind the timestamps in signed address records. A
+	// positive value means that neither the internet nor another box has set the clock.
 	ClockLag time.Duration
 }
 
 const (
-	reachabilityCheckInterval    = 30 * time.Minute // when nothing changed
-	minReachabilityCheckInterval = 20 * time.Second // at the soonest
+	reachabilityCheckInterval    = 30 * time.Minute // between checks while nothing changes
+	minReachabilityCheckInterval = 20 * time.Second // minimum time between checks
 )
 
-// dialBackOutcome is what a call back told.
+// dialBackOutcome is the outcome of a dial-back check.
 type dialBackOutcome struct {
 	testedAddrs    []netip.AddrPort
 	reachableAddrs []netip.AddrPort
 	checkedAt      time.Time
 }
 
-// runReachabilityChecks keeps finding out whether we can be reached from outside.
+// runReachabilityChecks repeatedly checks whether this box is reachable from the internet. It runs
+// until ctx is done.
 func (h *Host) runReachabilityChecks(ctx context.Context) {
 	for ctx.Err() == nil {
 		t := time.NewTimer(h.checkReachability(ctx))
@@ -44,14 +46,14 @@ func (h *Host) runReachabilityChecks(ctx context.Context) {
 		case <-ctx.Done():
 		case <-t.C:
 		case <-h.reachabilitySignal:
-			sleepCtx(ctx, time.Second) // changes come in groups
+			sleepCtx(ctx, time.Second) // changes come in bursts
 		}
 		t.Stop()
 	}
 }
 
-// checkReachability asks members that are not in this house, one after the other, until one
-// has called. It returns when to look again.
+// checkReachability asks members outside this house for a dial-back, one after another, until one
+// performs it. It returns the delay until the next check.
 func (h *Host) checkReachability(ctx context.Context) time.Duration {
 	ownAddrs := slices.DeleteFunc(h.Addrs(), func(a netip.AddrPort) bool { return !netaddr.IsPublic(a.Addr()) })
 	ownAddrs = ownAddrs[:min(len(ownAddrs), maxDialBackAddrs)]
@@ -64,7 +66,7 @@ func (h *Host) checkReachability(ctx context.Context) time.Duration {
 		return reachabilityCheckInterval - since
 	}
 	if !same && len(last.testedAddrs) > 0 {
-		h.setDialBackOutcome(dialBackOutcome{}) // what was found is not true of the new addresses
+		h.setDialBackOutcome(dialBackOutcome{}) // the old result does not apply to the new addresses
 	}
 	if len(ownAddrs) == 0 {
 		return reachabilityCheckInterval
@@ -90,7 +92,8 @@ func (h *Host) checkReachability(ctx context.Context) time.Duration {
 	return minReachabilityCheckInterval
 }
 
-// setDialBackOutcome takes in a verdict and tells others.
+// setDialBackOutcome stores the outcome of a dial-back check and triggers publication of a new
+// address record.
 func (h *Host) setDialBackOutcome(v dialBackOutcome) {
 	h.mu.Lock()
 	previous := h.lastDialBack
@@ -103,8 +106,8 @@ func (h *Host) setDialBackOutcome(v dialBackOutcome) {
 	trySignal(h.republishSignal)
 }
 
-// dialBackCandidates returns the members that can judge: linked directly, over the internet,
-// and not from behind our own router.
+// dialBackCandidates returns, in random order, the members that can test reachability. They must be
+// connected directly over the internet and not be behind the same router as this box.
 func (h *Host) dialBackCandidates(ownAddrs []netip.AddrPort) (list []ident.BoxID) {
 	for _, l := range h.Links() {
 		if l.State != LinkDirect {
@@ -124,7 +127,7 @@ func (h *Host) dialBackCandidates(ownAddrs []netip.AddrPort) (list []ident.BoxID
 	return list
 }
 
-// Reachability returns what we know of our own way out and in.
+// Reachability returns what this box currently knows about its own connectivity.
 func (h *Host) Reachability() Reachability {
 	addrs := h.Addrs()
 	blocked := h.isUDPBlocked()
@@ -136,7 +139,8 @@ func (h *Host) Reachability() Reachability {
 	return o
 }
 
-// diagnoseObstacle names what keeps us from being reached. Callers hold h.mu.
+// diagnoseObstacle determines what prevents this box from being reached from the internet. The
+// caller must hold h.mu.
 func (h *Host) diagnoseObstacle(addrs []netip.AddrPort, blocked bool) addrbook.Obstacle {
 	behindNAT := !slices.ContainsFunc(addrs, func(a netip.AddrPort) bool {
 		return netaddr.IsPublic(a.Addr()) && int(a.Port()) == h.Port() && h.observedAddrs[a] == 0
@@ -160,7 +164,8 @@ func (h *Host) diagnoseObstacle(addrs []netip.AddrPort, blocked bool) addrbook.O
 	return addrbook.ObstacleFirewall
 }
 
-// isSymmetricNAT reports whether others see us at different ports of one address. Callers hold h.mu.
+// isSymmetricNAT reports whether peers observe this box at different ports of the same IPv4
+// address. The caller must hold h.mu.
 func (h *Host) isSymmetricNAT() bool {
 	ports := map[netip.Addr]uint16{}
 	for a := range h.observedAddrs {
@@ -172,8 +177,8 @@ func (h *Host) isSymmetricNAT() bool {
 	return false
 }
 
-// isUDPBlocked reports whether all that we reach over the internet is reached by TCP:
-// QUIC has a head start, and wins wherever it passes.
+// isUDPBlocked reports whether all direct connections over the internet use TCP. QUIC gets a head
+// start when dialling, so it wins wherever UDP works.
 func (h *Host) isUDPBlocked() bool {
 	tcp, quic := 0, 0
 	for _, c := range h.libp2pHost.Network().Conns() {
@@ -189,7 +194,8 @@ func (h *Host) isUDPBlocked() bool {
 	return tcp > 0 && quic == 0
 }
 
-// ReachabilityOf returns what a box last said of itself; of this box, what holds now.
+// ReachabilityOf returns the reachability that box reported in its latest address record. For this
+// box it returns the current values.
 func (h *Host) ReachabilityOf(box ident.BoxID) addrbook.ReachabilityReport {
 	if box == h.self {
 		o := h.Reachability()
@@ -198,8 +204,9 @@ func (h *Host) ReachabilityOf(box ident.BoxID) addrbook.ReachabilityReport {
 	return h.addrBook.Reachability(box)
 }
 
-// HasPublicEntryPoint reports whether this box or a member with a link can be reached from outside.
-// A circle on one machine needs nobody to be, and a rented relay is as good.
+// HasPublicEntryPoint reports whether this box or a connected member is reachable from the
+// internet. It also returns true if this box holds a reservation at a rented relay, which serves
+// equally well, or if the circle runs on one machine and needs no such box.
 func (h *Host) HasPublicEntryPoint() bool {
 	if h.cfg.AdvertiseLoopback || len(h.ActiveRentedRelays()) > 0 || h.Reachability().Obstacle == addrbook.ObstacleNone {
 		return true

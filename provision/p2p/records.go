@@ -2,14 +2,16 @@ package p2p
 
 import "redhen/provision/ident"
 
-// AddrRecords returns what this box and those that it knows have signed of their addresses.
+// AddrRecords returns the signed address records of this box and of all boxes in its address book.
 func (h *Host) AddrRecords() [][]byte {
 	records, _ := h.addrBook.UnsentRecords(nil)
 	return records
 }
 
-// ImportAddrRecords takes the records of boxes that are about to be members from any hand, and has them on
-// disk when it returns: a box that changes its circle must find them after its restart.
+// ImportAddrRecords stores the address records of boxes that are about to become members. The
+// records may come from any source, and want selects the boxes to accept. The records are on disk
+// when the method returns, because a box that changes its circle must find those boxes after it
+// restarts.
 func (h *Host) ImportAddrRecords(records [][]byte, want func(ident.BoxID) bool) error {
 	for _, raw := range records[:min(len(records), 2*MaxMembers)] {
 		box, isNew, err := h.addrBook.Put(raw, want)

@@ -24,17 +24,17 @@ import (
 
 const (
 	dialTimeout              = 10 * time.Second
-	minRedialDelay           = time.Second            // between two tries on the same ways
-	newRouteGrace            = 250 * time.Millisecond // for the old ways when there is a new one
-	maxRedialDelay           = 15 * time.Second       // between two tries at a box that is off
-	minStableConnAge         = 3 * time.Second        // a connection that lasts less is a failure
-	maxUpgradeDelay          = 5 * time.Minute        // between two tries to leave a relay
-	reservationRenewInterval = 20 * time.Minute       // well within reservationTTL
-	maxDialRelays            = 4                      // relays tried at once
+	minRedialDelay           = time.Second            // between two dials over the same routes
+	newRouteGrace            = 250 * time.Millisecond // time left for a running dial when a new route appears
+	maxRedialDelay           = 15 * time.Second       // between two dials to a box that is offline
+	minStableConnAge         = 3 * time.Second        // a shorter-lived connection counts as a failure
+	maxUpgradeDelay          = 5 * time.Minute        // between two attempts to replace a relayed connection
+	reservationRenewInterval = 20 * time.Minute       // well below reservationTTL
+	maxDialRelays            = 4                      // relays tried at the same time
 )
 
-// redial tries all ways at once when it is time to, and returns when to look
-// again. It waits longer after each failure, but not when there is a new way.
+// redial dials all routes to the member at once if a dial is due, and returns the delay until the
+// next check. The backoff grows after each failure and is reset when a new route becomes known.
 func (h *Host) redial(ctx context.Context, l *memberLink) time.Duration {
 	if l.hasNewRoute.Swap(false) {
 		l.dialFailures, l.nextDial = 0, l.lastDial.Add(newRouteGrace)
@@ -58,16 +58,16 @@ func (h *Host) redial(ctx context.Context, l *memberLink) time.Duration {
 	return l.recordDialFailure()
 }
 
-// recordDialFailure has the next dial wait, longer after each failure, and returns how long.
+// recordDialFailure schedules the next dial with exponential backoff and returns the delay.
 func (l *memberLink) recordDialFailure() time.Duration {
 	wait := min(minRedialDelay<<min(l.dialFailures, 4), maxRedialDelay)
-	wait += rand.N(wait / 4) // both sides must not dial in step for ever
+	wait += rand.N(wait / 4) // jitter, so that the two sides do not dial in lockstep forever
 	l.dialFailures++
 	l.nextDial = time.Now().Add(wait)
 	return wait
 }
 
-// resetBackoffIfStable forgets the failures once a connection has lasted.
+// resetBackoffIfStable resets the backoff once the connection has lasted for minStableConnAge.
 func (l *memberLink) resetBackoffIfStable() {
 	if time.Since(l.connectedAt) >= minStableConnAge {
 		l.dialFailures = 0
@@ -76,7 +76,8 @@ func (l *memberLink) resetBackoffIfStable() {
 
 var errNoKnownAddr = errors.New("no address is known")
 
-// dialAllRoutes dials on all ways at once; where a stranger passes words already, it punches.
+// dialAllRoutes dials all routes to the member at once. If a connection through a public relay
+// already exists, it attempts a hole punch instead.
 func (h *Host) dialAllRoutes(ctx context.Context, l *memberLink) error {
 	if c := h.publicRelayConn(l.peer); c != nil {
 		h.upgradePublicRelayConn(ctx, l, c)
@@ -93,14 +94,15 @@ func (h *Host) dialAllRoutes(ctx context.Context, l *memberLink) error {
 	return h.dial(dialCtx, l.peer, addrs)
 }
 
-// setDialCancel says how the dial under way is ended when the other side comes first.
+// setDialCancel stores the function that cancels the dial in progress, which is called if the peer
+// connects first.
 func (h *Host) setDialCancel(l *memberLink, cancel context.CancelFunc) {
 	h.mu.Lock()
 	l.cancelDial = cancel
 	h.mu.Unlock()
 }
 
-// onConnected has a link looked at that has just got a connection.
+// onConnected cancels the dial to a box that has just connected and wakes its link.
 func (h *Host) onConnected(box ident.BoxID) {
 	h.mu.Lock()
 	l := h.links[box]
@@ -111,7 +113,8 @@ func (h *Host) onConnected(box ident.BoxID) {
 	h.wakeLink(box)
 }
 
-// recordUnansweredConn notes a connection with a box, on which no beat is answered yet.
+// recordUnansweredConn records a new connection to box, on which no heartbeat has been answered
+// yet.
 func (h *Host) recordUnansweredConn(box ident.BoxID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -123,7 +126,7 @@ func (h *Host) recordUnansweredConn(box ident.BoxID) {
 	}
 }
 
-// clearUnansweredConns notes that a box has answered a beat.
+// clearUnansweredConns records that box has answered a heartbeat.
 func (h *Host) clearUnansweredConns(box ident.BoxID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -132,13 +135,13 @@ func (h *Host) clearUnansweredConns(box ident.BoxID) {
 	}
 }
 
-// dialAddrs returns every way to a box: where it says it is, where we heard it
-// is, and the members that may relay.
+// dialAddrs returns every route to a box: its signed addresses, address hints, DHT results, its
+// rented relays, and the members that may relay to it.
 func (h *Host) dialAddrs(box ident.BoxID) []ma.Multiaddr {
 	var out []ma.Multiaddr
 	own := h.Addrs()
 	for _, a := range h.AddrsOf(box) {
-		if !slices.Contains(own, a) { // somebody else had that address before
+		if !slices.Contains(own, a) { // skip an address that has since been assigned to this box
 			out = append(out, netaddr.Multiaddrs(a)...)
 		}
 	}
@@ -150,8 +153,9 @@ func (h *Host) dialAddrs(box ident.BoxID) []ma.Multiaddr {
 	return out
 }
 
-// relayCandidates returns members with a direct link: those that box names first, and of
-// these the ones that are reached from outside, since box keeps its link with them most surely.
+// relayCandidates returns the directly connected members to try as relays to box. Relays listed in
+// the address record of box come first. Within each group, members that are reachable from the
+// internet come first, because box is most likely to be connected to them.
 func (h *Host) relayCandidates(box ident.BoxID) []ident.BoxID {
 	advertised := h.addrBook.MemberRelays(box)
 	var out []ident.BoxID
@@ -166,15 +170,17 @@ func (h *Host) relayCandidates(box ident.BoxID) []ident.BoxID {
 	return out[:min(len(out), maxDialRelays)]
 }
 
-// isPubliclyReachable reports whether a member says that it is reached from outside.
+// isPubliclyReachable reports whether a member's address record says that it is reachable from the
+// internet.
 func (h *Host) isPubliclyReachable(box ident.BoxID) bool {
 	return h.addrBook.Reachability(box).Obstacle == addrbook.ObstacleNone
 }
 
-// dial connects, and leaves no guess about the peer's addresses behind.
+// dial connects to p at addrs. Unless the result is a direct connection, it removes the unverified
+// addresses from the peerstore afterwards.
 func (h *Host) dial(ctx context.Context, p peer.ID, addrs []ma.Multiaddr) error {
 	if n, ok := h.libp2pHost.Network().(interface{ Backoff() *swarm.DialBackoff }); ok {
-		n.Backoff().Clear(p) // up to 5 minutes per address; we have our own
+		n.Backoff().Clear(p) // libp2p backs off up to 5 minutes per address; we use our own backoff
 	}
 	h.libp2pHost.Peerstore().ClearAddrs(p)
 	err := h.libp2pHost.Connect(ctx, peer.AddrInfo{ID: p, Addrs: addrs})
@@ -184,9 +190,10 @@ func (h *Host) dial(ctx context.Context, p peer.ID, addrs []ma.Multiaddr) error 
 	return err
 }
 
-// upgradeRelayedLink tries from time to time to get a direct connection beside a relayed one.
-// Only the side that was called may ask for a punch (DCUtR); the other dials. Where both
-// have called, both ask: libp2p takes the busier connection, and one of them was called on it.
+// upgradeRelayedLink periodically tries to open a direct connection alongside a relayed one. Only
+// the side that accepted the relayed connection may request a hole punch (DCUtR), and the other
+// side dials directly. If each side has accepted a connection, both request a punch: libp2p uses
+// the busier connection, which is inbound for one of them.
 func (h *Host) upgradeRelayedLink(ctx context.Context, l *memberLink, conns []network.Conn) time.Duration {
 	if l.hasNewRoute.Swap(false) {
 		l.upgradeAttempts, l.nextUpgrade = 0, time.Time{}
@@ -206,8 +213,9 @@ func (h *Host) upgradeRelayedLink(ctx context.Context, l *memberLink, conns []ne
 	return wait
 }
 
-// closeDuplicateRelayedConns leaves one of the connections that two boxes have made through relays at
-// once, when they have settled: the one that the box with the smaller name dialled.
+// closeDuplicateRelayedConns keeps only one connection when two boxes have dialled each other
+// through relays at the same time. Once the connections have settled, the box with the smaller ID
+// keeps the one that it dialled and closes the rest.
 func (h *Host) closeDuplicateRelayedConns(l *memberLink, conns []network.Conn) {
 	isUnsettled := func(c network.Conn) bool { return time.Since(c.Stat().Opened) < connSettleTime }
 	if h.self > l.box || slices.ContainsFunc(conns, isUnsettled) {
@@ -223,7 +231,7 @@ func (h *Host) closeDuplicateRelayedConns(l *memberLink, conns []network.Conn) {
 
 func isInbound(c network.Conn) bool { return c.Stat().Direction == network.DirInbound }
 
-// dialDirect dials the addresses of a box beside a relayed connection.
+// dialDirect dials the direct addresses of a box while a relayed connection to it exists.
 func (h *Host) dialDirect(ctx context.Context, l *memberLink) {
 	directAddrs := slices.DeleteFunc(h.dialAddrs(l.box), func(a ma.Multiaddr) bool { return !netaddr.AddrPort(a).IsValid() })
 	if len(directAddrs) == 0 {
@@ -234,19 +242,20 @@ func (h *Host) dialDirect(ctx context.Context, l *memberLink) {
 	h.dial(dialCtx, l.peer, directAddrs)
 }
 
-// requestHolePunch asks the box that called us through a relay to punch.
+// requestHolePunch requests a hole punch from a box that connected to this box through a relay.
 func (h *Host) requestHolePunch(l *memberLink) {
 	p := h.holePuncher()
 	if p == nil || !slices.Contains(h.libp2pHost.Mux().Protocols(), holepunch.Protocol) {
-		return // it does not serve yet
+		return // the hole punching service is not ready yet
 	}
 	if err := p.DirectConnect(l.peer); err != nil {
 		h.log.Debug("no direct way", "box", l.box.Short(), "err", err)
 	}
 }
 
-// upgradeTCPToQUIC puts a direct connection over TCP aside for one over QUIC, if UDP passes by
-// now, while nobody tells us our address: over TCP nobody can, and nothing is punched.
+// upgradeTCPToQUIC closes a direct TCP connection in favour of QUIC if UDP has started to work. It
+// does so only while the public address of this box is unknown. Peers cannot report that address
+// over TCP, and hole punching is impossible without it.
 func (h *Host) upgradeTCPToQUIC(ctx context.Context, l *memberLink, conns []network.Conn) {
 	c := conns[0]
 	at := netaddr.AddrPort(c.RemoteMultiaddr())
@@ -265,8 +274,8 @@ func (h *Host) upgradeTCPToQUIC(ctx context.Context, l *memberLink, conns []netw
 	}
 }
 
-// probeQUIC reports whether a box answers QUIC at an address, beside the connections that
-// there are.
+// probeQUIC reports whether a box accepts a QUIC connection at the given address. The probe does
+// not affect existing connections.
 func (h *Host) probeQUIC(ctx context.Context, p peer.ID, at netip.AddrPort) bool {
 	n, ok := h.libp2pHost.Network().(interface {
 		TransportForDialing(ma.Multiaddr) transport.Transport
@@ -284,10 +293,10 @@ func (h *Host) probeQUIC(ctx context.Context, p peer.ID, at netip.AddrPort) bool
 	return true
 }
 
-// closeRedundantConns closes what a settled direct link does not need: relayed connections, and
-// all but one direct one. Only the box with the smaller name chooses among direct
-// ones, lest both hang up. Streams on a closed one end; their owners open them
-// again on the one that stays.
+// closeRedundantConns closes the connections that a settled direct link does not need: all relayed
+// connections and all but one direct connection. Only the box with the smaller ID chooses among the
+// direct connections, so that the two sides do not each close a different one. Streams on a closed
+// connection end, and their owners reopen them on the remaining connection.
 func (h *Host) closeRedundantConns(l *memberLink, conns []network.Conn) {
 	direct := slices.DeleteFunc(slices.Clone(conns), func(c network.Conn) bool { return !isDirect(c) })
 	for _, c := range direct {
@@ -309,10 +318,12 @@ func (h *Host) closeRedundantConns(l *memberLink, conns []network.Conn) {
 	}
 }
 
-// maxBusyRedundantConnAge is how long a surplus direct connection may stay for what passes on it.
+// maxBusyRedundantConnAge is how long a redundant direct connection may stay open because it
+// carries application streams.
 const maxBusyRedundantConnAge = time.Minute
 
-// hasAppStreams reports whether a connection carries more than beats and what libp2p says itself.
+// hasAppStreams reports whether a connection carries streams other than heartbeats and libp2p's own
+// protocols.
 func hasAppStreams(c network.Conn) bool {
 	return slices.ContainsFunc(c.GetStreams(), func(s network.Stream) bool {
 		p := string(s.Protocol())
@@ -320,8 +331,8 @@ func hasAppStreams(c network.Conn) bool {
 	})
 }
 
-// maintainReservation keeps a reservation at a directly connected member, so that others
-// reach us through it.
+// maintainReservation maintains a relay reservation at a directly connected member, so that other
+// boxes can reach this box through it.
 func (h *Host) maintainReservation(ctx context.Context, l *memberLink) {
 	if time.Now().Before(l.nextReservation) || !h.makeRoomForReservation(l.box) {
 		return
@@ -330,7 +341,7 @@ func (h *Host) maintainReservation(ctx context.Context, l *memberLink) {
 	defer cancel()
 	until, err := h.requestReservation(reserveCtx, peer.AddrInfo{ID: l.peer})
 	if err != nil {
-		// It may not know us as a member yet.
+		// The member may not know yet that this box is a member.
 		l.nextReservation = time.Now().Add(connSettleTime)
 		h.mu.Lock()
 		delete(h.relayReservations, l.box)
@@ -344,8 +355,8 @@ func (h *Host) maintainReservation(ctx context.Context, l *memberLink) {
 	trySignal(h.republishSignal)
 }
 
-// makeRoomForReservation reports whether there may be one more reservation, at a box: one that is
-// reached from outside takes the place of one that is not.
+// makeRoomForReservation reports whether this box may hold a relay reservation at box. If the limit
+// is reached, a box that is reachable from the internet replaces a relay that is not.
 func (h *Host) makeRoomForReservation(box ident.BoxID) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -357,7 +368,7 @@ func (h *Host) makeRoomForReservation(box ident.BoxID) bool {
 	}
 	for r := range h.relayReservations {
 		if !h.isPubliclyReachable(r) {
-			delete(h.relayReservations, r) // it ends there by itself within the hour
+			delete(h.relayReservations, r) // the reservation expires on the relay within an hour
 			return true
 		}
 	}

@@ -13,17 +13,18 @@ import (
 )
 
 const (
-	rejectionLogInterval = time.Hour // a box that keeps coming is logged so often
-	maxTrackedRejections = 256       // remembered
+	rejectionLogInterval = time.Hour // minimum time between log lines for one peer
+	maxTrackedRejections = 256       // peers that the limiter remembers
 )
 
-// rejectionLogLimiter remembers whom we turned away, so that the log says it once.
+// rejectionLogLimiter remembers recently rejected peers, so that repeated rejections do not flood
+// the log.
 type rejectionLogLimiter struct {
 	mu         sync.Mutex
 	lastLogged map[ident.BoxID]time.Time
 }
 
-// shouldLog reports whether it is time to log that the box was turned away.
+// shouldLog reports whether a rejection of box should be logged now, and if so records the time.
 func (s *rejectionLogLimiter) shouldLog(box ident.BoxID, now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -37,22 +38,22 @@ func (s *rejectionLogLimiter) shouldLog(box ident.BoxID, now time.Time) bool {
 	return true
 }
 
-// logRejection logs that a box wanted what it may not have.
+// logRejection logs, with rate limiting, that box was denied what it requested.
 func (h *Host) logRejection(box ident.BoxID, requested string) {
 	if h.rejectionLog.shouldLog(box, time.Now()) {
 		h.log.Info("stranger turned away", "box", box, "wanted", requested)
 	}
 }
 
-// Protocols returns the names of all that this box answers to, libp2p's own included.
+// Protocols returns the sorted IDs of all protocols that this host serves, including libp2p's own.
 func (h *Host) Protocols() []string {
 	list := protocol.ConvertToStrings(h.libp2pHost.Mux().Protocols())
 	slices.Sort(list)
 	return list
 }
 
-// IsRemoteReset reports whether the other box reset a stream, as it does when it turns a stranger away.
-// A connection that broke is not a reset.
+// IsRemoteReset reports whether err means that the remote box reset the stream, as it does when it
+// rejects an unknown peer. A broken connection does not count as a reset.
 func IsRemoteReset(err error) bool {
 	reset, ok := errors.AsType[*network.StreamError](err)
 	return ok && reset.Remote

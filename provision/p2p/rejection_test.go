@@ -7,7 +7,8 @@ import (
 	"redhen/provision/ident"
 )
 
-// A box that knocks all day does not fill the log, and does not fill memory.
+// TestRejectionLogLimiter_LimitsLogAndMemory checks that peers that keep connecting fill neither
+// the log nor memory.
 func TestRejectionLogLimiter_LimitsLogAndMemory(t *testing.T) {
 	var s rejectionLogLimiter
 	a, _ := newTestPeer(t)

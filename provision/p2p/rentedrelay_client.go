@@ -22,25 +22,26 @@ import (
 )
 
 const (
-	maxKnownRentedRelays    = 4 // relays that a box knows of
+	maxKnownRentedRelays    = 4 // rented relays that one box uses
 	rentedRelayPollInterval = 5 * time.Second
-	rentedRelayIdleInterval = 5 * time.Minute  // while no relay is known
-	rentedRelayRetryDelay   = 30 * time.Second // after a relay did not take us
+	rentedRelayIdleInterval = 5 * time.Minute  // poll interval while no rented relay is known
+	rentedRelayRetryDelay   = 30 * time.Second // after a reservation failed
 )
 
-// rentedRelayState is what a box knows of rented relays. Guarded by Host.mu.
+// rentedRelayState is the state that a box keeps about rented relays. It is guarded by Host.mu.
 type rentedRelayState struct {
 	configured    []addrbook.RentedRelay
-	rosterChain   func() [][]byte // of the circle, as roster encodes changes; nil = none is shown
-	hostnames     func() []string // by which visitors may ask for us; nil = none
+	rosterChain   func() [][]byte // returns the encoded roster changes; if nil, no reservations are made
+	hostnames     func() []string // returns the hostnames served to visitors; may be nil
 	reservedUntil map[addrbook.RentedRelay]time.Time
 	nextAttempt   map[addrbook.RentedRelay]time.Time
-	sentHostnames map[addrbook.RentedRelay]string // the names that a relay has answered to, with newlines between
-	wake          chan struct{}                   // capacity 1: there may be another relay, or one is lost
+	sentHostnames map[addrbook.RentedRelay]string // newline-separated hostnames that each relay has responded to
+	wake          chan struct{}                   // capacity 1: a relay may have been added or lost
 }
 
-// SetRentedRelays has the box be reached through rented relays, which know it by the chain of
-// its circle. The other members learn of them from this box's record, and use them too.
+// SetRentedRelays makes this box reachable through the given rented relays. chain returns the
+// circle's roster chain, which authenticates the box to them. Other members learn about the relays
+// from the address record of this box and use them too.
 func (h *Host) SetRentedRelays(relays []addrbook.RentedRelay, chain func() [][]byte) {
 	h.mu.Lock()
 	h.rentedRelays.configured, h.rentedRelays.rosterChain = slices.Clone(relays), chain
@@ -48,8 +49,9 @@ func (h *Host) SetRentedRelays(relays []addrbook.RentedRelay, chain func() [][]b
 	trySignal(h.rentedRelays.wake)
 }
 
-// SetVisitorHostnames has the rented relays that take visitors bring us those who ask for one
-// of the names, which may change. names is called while Run runs.
+// SetVisitorHostnames asks the rented relays that accept visitors to forward requests for the
+// hostnames that names returns. The hostnames may change. names is called while [Host.Run] is
+// running.
 func (h *Host) SetVisitorHostnames(names func() []string) {
 	h.mu.Lock()
 	h.rentedRelays.hostnames = names
@@ -57,7 +59,7 @@ func (h *Host) SetVisitorHostnames(names func() []string) {
 	trySignal(h.rentedRelays.wake)
 }
 
-// ActiveRentedRelays returns the rented relays through which this box can be reached now.
+// ActiveRentedRelays returns the rented relays at which this box currently holds a reservation.
 func (h *Host) ActiveRentedRelays() []addrbook.RentedRelay {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -71,7 +73,8 @@ func (h *Host) ActiveRentedRelays() []addrbook.RentedRelay {
 	return out[:min(len(out), addrbook.MaxRentedRelays)]
 }
 
-// knownRentedRelays returns our own relays and those of members.
+// knownRentedRelays returns the rented relays configured on this box, followed by those in the
+// address records of other boxes.
 func (h *Host) knownRentedRelays() []addrbook.RentedRelay {
 	h.mu.Lock()
 	out := slices.Clone(h.rentedRelays.configured)
@@ -84,7 +87,7 @@ func (h *Host) knownRentedRelays() []addrbook.RentedRelay {
 	return out[:min(len(out), maxKnownRentedRelays)]
 }
 
-// runRentedRelayLoop keeps reservations at rented relays until ctx ends.
+// runRentedRelayLoop maintains reservations at rented relays until ctx is done.
 func (h *Host) runRentedRelayLoop(ctx context.Context) {
 	for ctx.Err() == nil {
 		known := h.knownRentedRelays()
@@ -106,7 +109,8 @@ func (h *Host) runRentedRelayLoop(ctx context.Context) {
 	}
 }
 
-// maintainRentedRelay reserves at a relay when it is time to.
+// maintainRentedRelay renews the reservation at a rented relay if that is due, and registers the
+// hostnames of this box there.
 func (h *Host) maintainRentedRelay(ctx context.Context, r addrbook.RentedRelay) {
 	if h.libp2pHost.Network().Connectedness(toPeerID(r.Box)) != network.Connected {
 		h.dropRentedReservation(r)
@@ -120,7 +124,7 @@ func (h *Host) maintainRentedRelay(ctx context.Context, r addrbook.RentedRelay) 
 	h.syncHostnames(ctx, r)
 }
 
-// dropRentedReservation forgets a reservation whose connection is lost.
+// dropRentedReservation forgets the reservation at a rented relay whose connection was lost.
 func (h *Host) dropRentedReservation(r addrbook.RentedRelay) {
 	h.mu.Lock()
 	_, held := h.rentedRelays.reservedUntil[r]
@@ -135,7 +139,8 @@ func (h *Host) dropRentedReservation(r addrbook.RentedRelay) {
 	}
 }
 
-// reserveAtRentedRelay shows the chain and reserves.
+// reserveAtRentedRelay presents the roster chain to a rented relay, requests a reservation, and
+// schedules the next attempt.
 func (h *Host) reserveAtRentedRelay(ctx context.Context, r addrbook.RentedRelay, chain [][]byte) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
@@ -148,7 +153,7 @@ func (h *Host) reserveAtRentedRelay(ctx context.Context, r addrbook.RentedRelay,
 		h.rentedRelays.nextAttempt[r] = time.Now().Add(rentedRelayRetryDelay)
 		delete(h.rentedRelays.reservedUntil, r)
 	} else {
-		delete(h.rentedRelays.sentHostnames, r) // it forgets names that are not told again
+		delete(h.rentedRelays.sentHostnames, r) // register the hostnames again, or they expire on the relay
 		h.rentedRelays.nextAttempt[r], h.rentedRelays.reservedUntil[r] = time.Now().Add(reservationRenewInterval), until
 	}
 	h.mu.Unlock()
@@ -160,8 +165,9 @@ func (h *Host) reserveAtRentedRelay(ctx context.Context, r addrbook.RentedRelay,
 	trySignal(h.republishSignal)
 }
 
-// reserveAtLegacyRelay shows as much of the chain as a relay of level 1 reads. No circle waits for its
-// relay to be updated; until it is, it serves those who were members then.
+// reserveAtLegacyRelay retries with the prefix of the roster chain that a relay at format level 1
+// can read. A circle therefore need not wait for its relay to be updated. Until the update, the
+// relay serves the boxes that were members at the end of that prefix.
 func (h *Host) reserveAtLegacyRelay(ctx context.Context, r addrbook.RentedRelay, chain [][]byte) (time.Time, error) {
 	end := slices.IndexFunc(chain, func(b []byte) bool {
 		c, err := roster.Decode(b)
@@ -201,9 +207,10 @@ func (h *Host) authenticateAndReserve(ctx context.Context, r addrbook.RentedRela
 	return h.requestReservation(ctx, info)
 }
 
-// syncHostnames says by which names visitors may ask for us, to a relay that takes us and has
-// not answered to them. A try that fails is made again. A relay that takes no such names,
-// or is of an older version, does no harm: it is left alone until it takes us anew.
+// syncHostnames registers the hostnames of this box at a relay that holds a reservation for the box
+// and has not yet responded to the current list. A failed attempt is retried. If the relay rejects
+// the hostnames or is too old to support them, no harm is done, and the box does not ask again
+// until the reservation is renewed.
 func (h *Host) syncHostnames(ctx context.Context, r addrbook.RentedRelay) {
 	h.mu.Lock()
 	names, held := h.rentedRelays.hostnames, h.rentedRelays.reservedUntil[r]
@@ -239,7 +246,7 @@ func (h *Host) sendHostnames(ctx context.Context, r addrbook.RentedRelay, names 
 	}
 	defer s.Reset()
 	s.SetDeadline(time.Now().Add(relayRequestTimeout))
-	if err := wire.Write(s, append([]string{}, names...)); err != nil { // nil is no list
+	if err := wire.Write(s, append([]string{}, names...)); err != nil { // a nil slice would not encode as a list
 		return err
 	}
 	var a hostnamesReply
@@ -252,7 +259,8 @@ func (h *Host) sendHostnames(ctx context.Context, r addrbook.RentedRelay, names 
 	return nil
 }
 
-// rentedRelayAddrs returns the ways to a box through the rented relays that it names.
+// rentedRelayAddrs returns the circuit addresses of a box through the rented relays in its address
+// record.
 func (h *Host) rentedRelayAddrs(box ident.BoxID) (out []ma.Multiaddr) {
 	for _, r := range h.addrBook.RentedRelays(box) {
 		if !h.accessPolicy.isRentedRelay(r.Box) {

@@ -13,7 +13,7 @@ import (
 	"redhen/provision/wire"
 )
 
-// newSingleBoxCircle is a circle of one box, and its chain.
+// newSingleBoxCircle creates a circle of one box and returns its ID and roster chain.
 func newSingleBoxCircle(t *testing.T, box ident.Key) (ident.CircleID, [][]byte) {
 	t.Helper()
 	c := roster.NewCreateCircle(roster.CreateCircleBody{
@@ -27,7 +27,8 @@ func newSingleBoxCircle(t *testing.T, box ident.Key) (ident.CircleID, [][]byte) 
 	return s.Circle(), [][]byte{roster.Encode(c)}
 }
 
-// Rule: a relay that refuses a chain for a kind that it does not know still serves the circle.
+// TestRentedRelay_FallsBackToLegacyChainPrefix checks that a relay still serves the circle if it
+// rejects the full roster chain because of a kind of change that it does not know.
 func TestRentedRelay_FallsBackToLegacyChainPrefix(t *testing.T) {
 	key := newTestKey(t)
 	circle, chain := newSingleBoxCircle(t, key)
@@ -46,8 +47,8 @@ func TestRentedRelay_FallsBackToLegacyChainPrefix(t *testing.T) {
 	}
 }
 
-// Rule: names are told again to a relay that did not answer, and not to one that knows of
-// no names, which is of an older version.
+// TestRentedRelay_ResendsHostnamesUntilAnswered checks that a box resends its hostnames to a relay
+// that did not answer, but not to an older relay that does not support hostnames.
 func TestRentedRelay_ResendsHostnamesUntilAnswered(t *testing.T) {
 	for what, old := range map[string]bool{"the first try fails": false, "an older version": true} {
 		t.Run(what, func(t *testing.T) {
@@ -75,7 +76,7 @@ func TestRentedRelay_ResendsHostnamesUntilAnswered(t *testing.T) {
 				defer box.mu.Unlock()
 				return box.rentedRelays.sentHostnames[at] == "hens.test"
 			}
-			for begun := time.Now(); !answered(); time.Sleep(20 * time.Millisecond) { // real sockets
+			for begun := time.Now(); !answered(); time.Sleep(20 * time.Millisecond) { // polling, because the sockets are real
 				if time.Since(begun) > testTimeout {
 					t.Fatal("the relay never answers")
 				}

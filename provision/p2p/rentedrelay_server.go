@@ -19,24 +19,25 @@ import (
 	"redhen/provision/wire"
 )
 
-// A rented relay is a host with an address of its own that belongs to no circle. It
-// passes on what the boxes of those circles send each other that its operator allowed,
-// and sees only what they encrypted. A box proves that it belongs to a circle by
-// showing the circle's chain of signed changes, which proves itself.
+// A rented relay is a host with a public address that belongs to no circle. It forwards traffic
+// between the boxes of each circle that its operator has allowed (a tenant), and sees only
+// encrypted data. A box proves its membership by presenting the circle's roster chain, a
+// self-verifying chain of signed changes.
 const (
 	rosterChainProtocol     = "/redhen/chain/1"
 	hostnamesProtocol       = "/redhen/names/1"
 	maxRosterChainSize      = wire.MaxFrameSize
 	maxHostnamesMessageSize = relayauth.MaxHostnames * 256 // bytes
 	relayRequestTimeout     = 20 * time.Second
-	relayAuthTimeout        = 15 * time.Second // who has not shown a chain by then has no business here
+	relayAuthTimeout        = 15 * time.Second // a peer must present a roster chain within this time
 )
 
+// rosterChainReply is the relay's reply to a roster chain.
 type rosterChainReply struct {
-	Authorized bool `cbor:"1,keyasint"` // the box belongs to a circle that is allowed
+	Authorized bool `cbor:"1,keyasint"` // the box is a member of an allowed circle
 }
 
-// Tenants returns the circles that a relay serves, none for a box.
+// Tenants returns statistics for the circles that a rented relay serves. It returns nil on a box.
 func (h *Host) Tenants() []relayauth.TenantStats {
 	if h.accessPolicy.tenants == nil {
 		return nil
@@ -48,7 +49,7 @@ func (h *Host) Tenants() []relayauth.TenantStats {
 	return h.accessPolicy.tenants.Stats(func(b ident.BoxID) bool { return connected[b] })
 }
 
-// handleRosterChain serves a box that shows the chain of its circle.
+// handleRosterChain handles a stream on which a box presents the roster chain of its circle.
 func (h *Host) handleRosterChain(_ context.Context, from ident.BoxID, s Stream) {
 	r := h.accessPolicy.tenants
 	if r == nil || !r.AdjustChainReads(1) {
@@ -75,7 +76,8 @@ type hostnamesReply struct {
 	OK bool `cbor:"1,keyasint"`
 }
 
-// handleHostnames serves a box that says by which names visitors may ask for it.
+// handleHostnames handles a stream on which a box registers the hostnames that it serves to
+// visitors.
 func (h *Host) handleHostnames(_ context.Context, from ident.BoxID, s Stream) {
 	s.SetDeadline(time.Now().Add(relayRequestTimeout))
 	var names []string
@@ -89,22 +91,24 @@ func (h *Host) handleHostnames(_ context.Context, from ident.BoxID, s Stream) {
 	wire.Write(s, hostnamesReply{OK: err == nil})
 }
 
-// BoxesForHostname returns, for a relay, the boxes that serve visitors who ask for a name and are
-// connected, those of the house that it names and the others of the circle; known: a box
-// said that it serves the name.
+// BoxesForHostname returns the boxes that serve a hostname and are connected to this rented relay.
+// house holds the boxes of the house that the hostname refers to, and others holds the remaining
+// boxes of the circle. known reports whether any box, connected or not, has registered the
+// hostname.
 func (h *Host) BoxesForHostname(name string) (house, others []ident.BoxID, known bool) {
 	house, others = h.accessPolicy.tenants.BoxesForHostname(name, time.Now())
 	known = len(house)+len(others) > 0
 	return h.filterConnected(house), h.filterConnected(others), known
 }
 
-// IsCircleHostname reports, for a relay, whether a name is that of a circle or of a house, and not of a site.
+// IsCircleHostname reports whether a hostname registered at this rented relay belongs to a circle
+// or a house rather than to a hosted site.
 func (h *Host) IsCircleHostname(name string) bool {
 	return h.accessPolicy.tenants.IsCircleHostname(name)
 }
 
-// BoxesServingVisitors returns, for a relay, the boxes that serve visitors of any name and are
-// connected, those of one circle together.
+// BoxesServingVisitors returns the boxes that are connected to this rented relay and serve at least
+// one hostname, grouped by circle.
 func (h *Host) BoxesServingVisitors() (circles [][]ident.BoxID) {
 	for _, boxes := range h.accessPolicy.tenants.BoxesServingVisitors(time.Now()) {
 		if boxes = h.filterConnected(boxes); len(boxes) > 0 {
@@ -114,18 +118,20 @@ func (h *Host) BoxesServingVisitors() (circles [][]ident.BoxID) {
 	return circles
 }
 
-// filterConnected leaves of boxes those that are connected to this relay.
+// filterConnected removes the boxes that are not connected to this relay. It modifies the slice in
+// place.
 func (h *Host) filterConnected(boxes []ident.BoxID) []ident.BoxID {
 	return slices.DeleteFunc(boxes, func(b ident.BoxID) bool {
 		return h.libp2pHost.Network().Connectedness(toPeerID(b)) != network.Connected
 	})
 }
 
-// errDailyQuotaExceeded says that a circle has used up its day at a relay.
+// errDailyQuotaExceeded indicates that a circle has used up its daily byte quota at the relay.
 var errDailyQuotaExceeded = errors.New("the circle has used up its day")
 
-// meteredStream is a stream from a relay to a box. What it brings for visitors counts as what
-// boxes send each other does, and ends with the circle's day.
+// meteredStream is a stream from a rented relay to a box. Its visitor traffic counts against the
+// circle's daily quota, like traffic between boxes. Reads and writes fail once the quota is used
+// up.
 type meteredStream struct {
 	Stream
 	tenants *relayauth.Registry
@@ -151,8 +157,9 @@ func (m meteredStream) chargeBytes(n int) error {
 	return nil
 }
 
-// enforceRelayLimits ends the connections of those who have not shown a chain, and what passes for
-// a circle that has used up its day, until ctx ends.
+// enforceRelayLimits periodically disconnects peers that have not presented a valid roster chain,
+// and resets the relayed connections of circles that have used up their daily quota. It runs until
+// ctx is done.
 func (h *Host) enforceRelayLimits(ctx context.Context) {
 	for sleepCtx(ctx, relayAuthTimeout/3) {
 		for _, c := range h.libp2pHost.Network().Conns() {
@@ -180,13 +187,14 @@ func isRelayProtocol(p protocol.ID) bool {
 	return p == relayproto.ProtoIDv2Hop || p == relayproto.ProtoIDv2Stop
 }
 
-// relayTrafficReporter counts what a relay passes on: each byte is sent on once, to one box. It wants
-// to know nothing else.
+// relayTrafficReporter is a [metrics.Reporter] that counts the bytes that a relay forwards. Each
+// byte is sent exactly once, to one box, so only sent bytes are counted. All other reports are
+// ignored.
 type relayTrafficReporter struct{ tenants *relayauth.Registry }
 
 var _ metrics.Reporter = relayTrafficReporter{}
 
-// LogSentMessageStream counts.
+// LogSentMessageStream charges bytes sent on relay streams to the circle of the receiving box.
 func (p relayTrafficReporter) LogSentMessageStream(bytes int64, proto protocol.ID, to peer.ID) {
 	if isRelayProtocol(proto) {
 		p.tenants.RecordTraffic(toBoxID(to), bytes, time.Now())
@@ -202,19 +210,19 @@ func (relayTrafficReporter) LogRecvMessage(int64) {}
 // LogRecvMessageStream does nothing.
 func (relayTrafficReporter) LogRecvMessageStream(int64, protocol.ID, peer.ID) {}
 
-// GetBandwidthForPeer returns nothing.
+// GetBandwidthForPeer returns zero statistics.
 func (relayTrafficReporter) GetBandwidthForPeer(peer.ID) (s metrics.Stats) { return s }
 
-// GetBandwidthForProtocol returns nothing.
+// GetBandwidthForProtocol returns zero statistics.
 func (relayTrafficReporter) GetBandwidthForProtocol(protocol.ID) (s metrics.Stats) { return s }
 
-// GetBandwidthTotals returns nothing.
+// GetBandwidthTotals returns zero statistics.
 func (relayTrafficReporter) GetBandwidthTotals() (s metrics.Stats) { return s }
 
-// GetBandwidthByPeer returns nothing.
+// GetBandwidthByPeer returns nil.
 func (relayTrafficReporter) GetBandwidthByPeer() map[peer.ID]metrics.Stats { return nil }
 
-// GetBandwidthByProtocol returns nothing.
+// GetBandwidthByProtocol returns nil.
 func (relayTrafficReporter) GetBandwidthByProtocol() map[protocol.ID]metrics.Stats { return nil }
 
 // Reset does nothing.

@@ -15,9 +15,10 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 )
 
-// natAwareQUIC is libp2p's QUIC, but where our router gives every destination another port
-// we are never the side of a punch that waits to be dialled: nobody can know the port.
-// libp2p's own turn of the sides comes at the third try, seconds later.
+// natAwareQUIC wraps the libp2p QUIC transport so that a box behind a symmetric NAT always takes
+// the dialling role in a hole punch. Such a NAT uses a different port for each destination, so the
+// peer cannot know which port to dial. libp2p itself swaps the roles only at the third attempt,
+// seconds later.
 type natAwareQUIC struct {
 	transport.Transport
 	isSymmetricNAT func() bool
@@ -28,7 +29,8 @@ var (
 	_ io.Closer           = (*natAwareQUIC)(nil)
 )
 
-// newQUICTransport makes the transport; fx, which libp2p is put together by, knows what to pass.
+// newQUICTransport creates the host's QUIC transport. fx, the dependency injection framework of
+// libp2p, supplies the arguments.
 func (h *Host) newQUICTransport(key crypto.PrivKey, cm *quicreuse.ConnManager, psk pnet.PSK, gater connmgr.ConnectionGater, limits network.ResourceManager) (transport.Transport, error) {
 	t, err := newClockIndependentQUIC(key, cm, psk, gater, limits)
 	if err != nil {
@@ -41,7 +43,8 @@ func (h *Host) newQUICTransport(key crypto.PrivKey, cm *quicreuse.ConnManager, p
 	}}, nil
 }
 
-// Dial dials, or opens the NAT and waits to be dialled, as a punch has it.
+// Dial dials the peer. In a hole punch, the server side instead opens its NAT and waits to be
+// dialled, unless it is behind a symmetric NAT.
 func (q *natAwareQUIC) Dial(ctx context.Context, to ma.Multiaddr, id peer.ID) (transport.CapableConn, error) {
 	if punch, isClient, reason := network.GetSimultaneousConnect(ctx); punch && !isClient && q.isSymmetricNAT() {
 		ctx = network.WithSimultaneousConnect(ctx, true, reason)
@@ -49,8 +52,8 @@ func (q *natAwareQUIC) Dial(ctx context.Context, to ma.Multiaddr, id peer.ID) (t
 	return q.Transport.Dial(ctx, to, id)
 }
 
-// ListenOrder puts QUIC before what shares its port.
+// ListenOrder makes QUIC listen before the transports that share its port.
 func (q *natAwareQUIC) ListenOrder() int { return libp2pquic.ListenOrder }
 
-// Close ends all connections.
+// Close closes the wrapped transport.
 func (q *natAwareQUIC) Close() error { return q.Transport.(io.Closer).Close() }

@@ -2,5 +2,6 @@ package p2p
 
 import "time"
 
-// TimeLowerBound returns the latest time that both this box and another have signed: a clock that shows less is behind.
+// TimeLowerBound returns the latest time that the signed address records of both this box and
+// another box have reached. A clock that shows an earlier time is behind.
 func (h *Host) TimeLowerBound() time.Time { return h.addrBook.TimeLowerBound() }

@@ -8,8 +8,8 @@ import (
 	"redhen/provision/ticket"
 )
 
-// prioritizeAddrs puts one public address and one of the local network first, since a
-// ticket carries three: the friend may sit in the next room or in another town.
+// prioritizeAddrs moves one public address and one LAN address to the front. A ticket carries only
+// three addresses, and the joiner may be in the next room or in another town.
 func prioritizeAddrs(addrs []netip.AddrPort) []netip.AddrPort {
 	var ordered []netip.AddrPort
 	for _, public := range []bool{true, false} {
@@ -26,7 +26,8 @@ func prioritizeAddrs(addrs []netip.AddrPort) []netip.AddrPort {
 	return ordered
 }
 
-// pickRelay picks the member that relays to us and is most likely dialled by a stranger.
+// pickRelay picks, among the members that relay to this box, the one that a non-member is most
+// likely to reach.
 func (d *Inviter) pickRelay() (best *ticket.Relay) {
 	bestNAT := natPortChanging
 	for _, box := range d.cfg.Host.MemberRelays() {
@@ -37,17 +38,18 @@ func (d *Inviter) pickRelay() (best *ticket.Relay) {
 	return best
 }
 
-// natKind is what stands between a stranger and a public address.
+// natKind describes the NAT in front of a box's public address. Lower values are easier to reach.
 type natKind int
 
 const (
-	natNone           natKind = iota // the box has no other address: it is its own
-	natPortPreserving                // a router that keeps the port: it may be forwarded
-	natPortChanging                  // a router that changed the port: most let in only whom they know
+	natNone           natKind = iota // the box has no private address, so the public one is its own
+	natPortPreserving                // the router keeps the port, which may be forwarded
+	natPortChanging                  // the router changed the port; most such routers admit only known peers
 )
 
-// bestPublicAddr returns the public address of a box that strangers should try, invalid when
-// it has none. Members punch through walls; a stranger cannot.
+// bestPublicAddr returns the public address of a box that a non-member should dial, and the kind of
+// NAT in front of it. The address is invalid if the box has no public address. Members can use hole
+// punching to traverse a NAT, but a non-member cannot.
 func bestPublicAddr(addrs []netip.AddrPort) (best netip.AddrPort, bestNAT natKind) {
 	for _, a := range addrs {
 		if !netaddr.IsPublic(a.Addr()) {

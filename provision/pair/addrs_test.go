@@ -5,8 +5,9 @@ import (
 	"testing"
 )
 
-// A ticket names the relay that a stranger can dial: not one that only members
-// reach, by punching through its router.
+// TestBestPublicAddr_PrefersDialableAddress checks the address ranking that picks a ticket's relay.
+// A ticket must name a relay that a non-member can dial, not one that only members can reach by
+// hole punching.
 func TestBestPublicAddr_PrefersDialableAddress(t *testing.T) {
 	for _, c := range []struct {
 		name, want string

@@ -18,32 +18,33 @@ const (
 	maxCircleInfoSize  = 32 << 10
 	maxLoginLen        = 64
 	maxSealedKeySize   = 1 << 10
-	maxDisclosedKeys   = 3 // accounts whose sealed key is shown to the holder of one ticket
+	maxDisclosedKeys   = 3 // sealed account keys that one ticket may reveal
 
 	keeperSignaturePurpose = "redhen pair keeper"
 )
 
-// CircleInfo is what a joiner is told of the circle once it has proved that it knows the
-// ticket's secret, and never before: where it could stand, and who is there already.
+// CircleInfo describes the circle to a joiner: the houses that the joiner could join and the
+// keepers who are already members. The inviter sends it only after the joiner has proved that it
+// knows the ticket's secret.
 type CircleInfo struct {
-	Houses          []House          `cbor:"1,keyasint,omitempty"` // that have boxes
-	KeeperLogins    []string         `cbor:"2,keyasint,omitempty"` // login names of those who keep a box
-	Account         *ExistingAccount `cbor:"3,keyasint,omitempty"` // the account of the login that was asked about; nil = none
-	AlreadyAdmitted bool             `cbor:"4,keyasint,omitempty"` // the joiner was let in already, and comes for its welcome
+	Houses          []House          `cbor:"1,keyasint,omitempty"` // houses that have boxes
+	KeeperLogins    []string         `cbor:"2,keyasint,omitempty"` // login names of the users who own a box
+	Account         *ExistingAccount `cbor:"3,keyasint,omitempty"` // account of the requested login; nil if none
+	AlreadyAdmitted bool             `cbor:"4,keyasint,omitempty"` // the joiner is a member and only needs its welcome
 }
 
-// House is a house of the circle.
+// House identifies a house of the circle.
 type House struct {
 	ID   ident.HouseID `cbor:"1,keyasint"`
 	Name string        `cbor:"2,keyasint"`
 }
 
-// ExistingAccount is an account of the circle. Whoever can open the sealed key, by the
-// account's password, may bring a box under it.
+// ExistingAccount is an existing account of the circle. Anyone who can decrypt the sealed key with
+// the account's password may add a box under this account.
 type ExistingAccount struct {
 	ID        ident.AccountID   `cbor:"1,keyasint"`
-	KeeperKey ed25519.PublicKey `cbor:"2,keyasint,omitempty"` // of the keeper; nil = the account has none
-	SealedKey []byte            `cbor:"3,keyasint,omitempty"` // the private half, opaque here; nil = lost
+	KeeperKey ed25519.PublicKey `cbor:"2,keyasint,omitempty"` // public keeper key; nil if the account has none
+	SealedKey []byte            `cbor:"3,keyasint,omitempty"` // encrypted private key, opaque here; nil if lost
 }
 
 func (g CircleInfo) validate() error {
@@ -66,10 +67,11 @@ func (g CircleInfo) validate() error {
 	return nil
 }
 
-// infoRequest is what a joiner asks before it applies, with its proof.
+// infoRequest asks the inviter for the CircleInfo. The joiner sends it, with its proof, before it
+// applies.
 type infoRequest struct {
 	Proof []byte `cbor:"1,keyasint"`
-	Login string `cbor:"2,keyasint,omitempty"` // of the keeper
+	Login string `cbor:"2,keyasint,omitempty"` // login name of the joiner's keeper
 }
 
 func (q infoRequest) encodeWithoutProof() []byte {
@@ -77,7 +79,8 @@ func (q infoRequest) encodeWithoutProof() []byte {
 	return wire.MustMarshal(q)
 }
 
-// sendCircleInfo answers a joiner's question, if it is proved; in says that it was let in.
+// sendCircleInfo reads a joiner's info request, and answers it if the proof is valid. The
+// alreadyAdmitted argument reports whether the joiner has been admitted before.
 func (d *Inviter) sendCircleInfo(t ticketRecord, c challengeMessage, tr transcript, alreadyAdmitted bool, s p2p.Stream) error {
 	var q infoRequest
 	if err := wire.Read(s, maxInfoRequestSize, &q); err != nil || len(q.Login) > maxLoginLen {
@@ -97,7 +100,7 @@ func (d *Inviter) sendCircleInfo(t ticketRecord, c challengeMessage, tr transcri
 	return wire.Write(s, inviterReply{CircleInfo: &g})
 }
 
-// circleInfo is the guide of the circle as it is now.
+// circleInfo returns the current description of the circle for the given login name.
 func (d *Inviter) circleInfo(login string) CircleInfo {
 	if d.cfg.CircleInfo == nil {
 		return CircleInfo{}
@@ -105,9 +108,9 @@ func (d *Inviter) circleInfo(login string) CircleInfo {
 	return d.cfg.CircleInfo(login)
 }
 
-// recordKeyDisclosure notes that the holder of a ticket sees the sealed key of an account, at which
-// passwords can be guessed without asking us. Who goes through the accounts with one
-// ticket is no friend: it is burnt.
+// recordKeyDisclosure records that the presenter of a ticket is about to receive the sealed key of
+// an account. A sealed key allows offline password guessing. A joiner that enumerates accounts with
+// one ticket is therefore treated as hostile, and its ticket is locked.
 func (d *Inviter) recordKeyDisclosure(t ticketRecord, account ident.AccountID) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -130,11 +133,11 @@ func (d *Inviter) recordKeyDisclosure(t ticketRecord, account ident.AccountID) e
 	return &RefusalError{CodeTicketLocked}
 }
 
-// verifyKeeper checks that who applies under an account of the circle holds its
-// keeper's key, which only the account's password opens. It reports whether the
-// account is one of the circle; a new one is named by the application itself.
+// verifyKeeper checks that a joiner that applies under an existing account holds that keeper's key,
+// which only the account's password can decrypt. It reports whether the account already exists in
+// the circle. A new account is described by the application itself.
 func (d *Inviter) verifyKeeper(app Application, a applicationMessage, tr transcript) (existing bool, err error) {
-	if app.Gift || len(app.Account) > 0 && len(a.KeeperSignature) == 0 { // a gift names this box's own keeper; accept has seen to that
+	if app.Gift || len(app.Account) > 0 && len(a.KeeperSignature) == 0 { // a gift names the inviter's keeper; validateApplication checked that
 		return false, nil
 	}
 	k := d.circleInfo(app.KeeperName).Account
@@ -145,13 +148,14 @@ func (d *Inviter) verifyKeeper(app Application, a applicationMessage, tr transcr
 	return true, nil
 }
 
-// keeperMessage is what the keeper's key signs: this admission, in this talk.
+// keeperMessage returns the message that the keeper's key signs. The message binds the admission to
+// this handshake.
 func (t transcript) keeperMessage(change []byte) []byte {
 	t.Role, t.Body = "keeper", change
 	return wire.MustMarshal(t)
 }
 
-// joinsExistingHouse reports whether the application names a house that has boxes.
+// joinsExistingHouse reports whether the application names a house that already has boxes.
 func (a Application) joinsExistingHouse(state *roster.State) bool {
 	h, ok := state.House(a.House)
 	return ok && len(h.Boxes) > 0

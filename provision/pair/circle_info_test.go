@@ -14,8 +14,9 @@ import (
 	"redhen/provision/wire"
 )
 
-// newTestCircleWithAccounts is found with a guide that knows the founder "ada", and accounts of no box
-// called "a" to "z". The real key of each is said to be sealed with its own name.
+// newTestCircleWithAccounts is like newTestCircle, but also provides circle info. The info contains
+// the founder's account "ada", and accounts "a" to "z" that own no box. The sealed key of each
+// account is a placeholder that contains the account's name.
 func newTestCircleWithAccounts(t *testing.T, at *p2ptest.Machine) (*testEnv, *testMember) {
 	w, m := newTestCircle(t, at)
 	founder, _ := w.currentRoster().Box(m.key.BoxID())
@@ -36,7 +37,8 @@ func newTestCircleWithAccounts(t *testing.T, at *p2ptest.Machine) (*testEnv, *te
 	return w, w.startMember(m)
 }
 
-// useExistingAccount makes the joiner come under ada's account, with a key for hers.
+// useExistingAccount makes the joiner apply under ada's account, and sign with key as her keeper
+// key.
 func (j *testJoiner) useExistingAccount(t *testing.T, key ident.Key) {
 	j.app.KeeperName, j.app.Account = "ada", nil
 	j.completeApplication = func(_ context.Context, g CircleInfo, app Application) (Application, ident.Key, error) {
@@ -49,8 +51,9 @@ func (j *testJoiner) useExistingAccount(t *testing.T, key ident.Key) {
 	}
 }
 
-// Whose house burnt comes back under the old account, in a new house or beside a box
-// that is there; whoever says yes sees that the password was right.
+// TestJoin_WithExistingAccount checks that a keeper who has lost a house can join under the
+// existing account, either in a new house or in an existing one. The approving user sees that the
+// password was correct.
 func TestJoin_WithExistingAccount(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, m := newTestCircleWithAccounts(t, n.AddMachine())
@@ -91,20 +94,21 @@ func TestJoin_WithExistingAccount(t *testing.T) {
 	})
 }
 
-// Without the key of the account, and whatever else somebody says, nobody is asked.
+// TestJoin_ExistingAccountRequiresKeeperKey checks that a joiner without the account's key is
+// refused before any user is asked, whatever else its application claims.
 func TestJoin_ExistingAccountRequiresKeeperKey(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, m := newTestCircleWithAccounts(t, n.AddMachine())
 		tk := mustIssueTicket(t, m.inviter, TicketOptions{TTL: GiftTicketTTL})
 		j := newTestJoiner(t, n.AddMachine(), 2, "Mill")
-		j.useExistingAccount(t, testKey(t, 55)) // another key
+		j.useExistingAccount(t, testKey(t, 55)) // the wrong key
 		assertJoinRefused(t, m, j, tk, CodeKeeperKeyMismatch)
 		j.useExistingAccount(t, ident.Key{}) // no signature
 		assertJoinRefused(t, m, j, tk, CodeKeeperKeyMismatch)
 		j.useExistingAccount(t, testKey(t, 101))
 		j.app.Account = []byte("a new one too")
 		assertJoinRefused(t, m, j, tk, CodeKeeperKeyMismatch)
-		j.app.Account, j.completeApplication = nil, nil // a keeper of its own, said to be known
+		j.app.Account, j.completeApplication = nil, nil // the joiner's own keeper, presented as an existing account
 		assertJoinRefused(t, m, j, tk, CodeKeeperKeyMismatch)
 		j.app.KeeperName = "nobody"
 		assertJoinRefused(t, m, j, tk, CodeKeeperKeyMismatch)
@@ -123,7 +127,8 @@ func TestJoin_ExistingAccountRequiresKeeperKey(t *testing.T) {
 	})
 }
 
-// A signature of the keeper's is for one talk: copied into another, it proves nothing.
+// TestKeeperSignature_IsBoundToHandshake checks that a keeper's signature is valid for one
+// handshake only, and proves nothing if it is replayed in another.
 func TestKeeperSignature_IsBoundToHandshake(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, m := newTestCircleWithAccounts(t, n.AddMachine())
@@ -154,8 +159,8 @@ func TestKeeperSignature_IsBoundToHandshake(t *testing.T) {
 	})
 }
 
-// Nobody is told who is there without the ticket's secret, and nobody goes through
-// the accounts with it.
+// TestCircleInfo_RequiresSecretAndLimitsDisclosure checks that the circle info is sent only to a
+// box that knows the ticket's secret, and that such a box cannot enumerate the accounts.
 func TestCircleInfo_RequiresSecretAndLimitsDisclosure(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, m := newTestCircleWithAccounts(t, n.AddMachine())
@@ -186,7 +191,7 @@ func TestCircleInfo_RequiresSecretAndLimitsDisclosure(t *testing.T) {
 				t.Errorf("%q: %+v, %v", login, g, err)
 			}
 		}
-		m.Stop() // what was shown is remembered
+		m.Stop() // the disclosed accounts must survive a restart
 		time.Sleep(time.Second)
 		w.startMember(m)
 		if err := j.ConnectPartner(t.Context(), p2p.PairingTarget{Box: m.Self(), Addrs: tk.Addrs}); err != nil {

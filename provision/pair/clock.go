@@ -6,11 +6,12 @@ import (
 )
 
 const (
-	clockJumpThreshold = time.Minute      // a date that moves by more than this beside the running time was set
-	clockCheckInterval = 10 * time.Second // between two looks at the date
+	clockJumpThreshold = time.Minute // larger wall-clock changes count as a clock jump
+	clockCheckInterval = 10 * time.Second
 )
 
-// Run looks after the tickets and the door when the date is set, until ctx ends; it returns nil.
+// Run watches for jumps of the wall clock, and adjusts the tickets and the join window after each
+// jump. It returns nil when ctx is done.
 func (d *Inviter) Run(ctx context.Context) error {
 	for {
 		select {
@@ -24,8 +25,9 @@ func (d *Inviter) Run(ctx context.Context) error {
 	}
 }
 
-// now returns the date. If it was set since the last look, the tickets that were made since the
-// start move with it: their age is known. Callers hold d.mu, and ask before they read a ticket.
+// now returns the wall-clock time. If the clock has jumped since the last call, it shifts the
+// timestamps of the tickets that this process issued by the same amount, because their true age is
+// known. The caller must hold d.mu, and must call this method before it reads a ticket.
 func (d *Inviter) now() time.Time {
 	now := d.cfg.Now().Round(0)
 	jump := now.Sub(d.lastWallTime) - time.Since(d.lastClockCheck)
@@ -39,7 +41,8 @@ func (d *Inviter) now() time.Time {
 	return now
 }
 
-// updateJoinWindowLocked tells the host for how long strangers may come. Callers hold d.mu.
+// updateJoinWindowLocked tells the host until when it must accept connections from boxes that are
+// not members. The caller must hold d.mu.
 func (d *Inviter) updateJoinWindowLocked(now time.Time) {
 	until := d.store.joinWindowEnd(now)
 	if !until.IsZero() {

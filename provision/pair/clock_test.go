@@ -37,7 +37,7 @@ func TestGiftTicket_SurvivesBootWithFutureClock(t *testing.T) {
 		m.Stop()
 		w.clockOffset.Store(int64(14 * year))
 		go w.startMember(m).inviter.Run(t.Context())
-		mustIssueTicket(t, m.inviter, TicketOptions{}) // old tickets are forgotten
+		mustIssueTicket(t, m.inviter, TicketOptions{}) // issuing a ticket prunes old tickets
 		w.clockOffset.Store(0)
 		time.Sleep(time.Hour)
 		j := newTestJoiner(t, n.AddMachine(), 2, "Mill")

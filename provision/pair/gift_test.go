@@ -12,7 +12,7 @@ import (
 	"redhen/provision/wire"
 )
 
-// newGiftJoiner is a joiner that brings no keeper.
+// newGiftJoiner returns a joiner that is a gift, and so has no keeper of its own.
 func newGiftJoiner(t testing.TB, at *p2ptest.Machine, seed byte, name string) *testJoiner {
 	j := newTestJoiner(t, at, seed, name)
 	j.app.Gift, j.app.Keeper, j.app.KeeperKey, j.app.Account = true, "", nil, nil
@@ -23,7 +23,7 @@ func TestGift_GiverBecomesKeeper(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, m := newTestCircle(t, n.AddMachine())
 		tk := mustIssueTicket(t, m.inviter, TicketOptions{TTL: GiftTicketTTL, GiftRecipient: "Mill Lane"})
-		m.Stop() // a month of a running box takes a minute to simulate
+		m.Stop() // simulating a running box for a month would take a minute
 		time.Sleep(29 * 24 * time.Hour)
 		w.startMember(m)
 		j := newGiftJoiner(t, n.AddRouter(p2ptest.PortRestricted).AddMachine(), 2, "Mill")
@@ -48,8 +48,8 @@ func TestGift_GiverBecomesKeeper(t *testing.T) {
 	})
 }
 
-// A ticket that is no gift brings the giver no box to keep, and a gift's may be used
-// by somebody who brings an account.
+// TestJoin_RequiresGiftTicketWithoutKeeper checks that a box cannot make the inviter its keeper
+// with an ordinary ticket. A box with its own account can still use a gift ticket.
 func TestJoin_RequiresGiftTicketWithoutKeeper(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		_, m := newTestCircle(t, n.AddMachine())
@@ -65,7 +65,8 @@ func TestJoin_RequiresGiftTicketWithoutKeeper(t *testing.T) {
 	})
 }
 
-// A gift cannot be signed for with another keeper than the giver.
+// TestGift_RejectsKeeperOtherThanGiver checks that the admission of a gift cannot name a keeper
+// other than the giver.
 func TestGift_RejectsKeeperOtherThanGiver(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, m := newTestCircle(t, n.AddMachine())
@@ -96,8 +97,9 @@ func TestGift_RejectsKeeperOtherThanGiver(t *testing.T) {
 	})
 }
 
-// Within the life of a gift's ticket the inviter may get another address. It is found
-// through any member that the seed names, and that relays to it.
+// TestJoin_FindsMovedInviterThroughMember checks that a gift finds an inviter whose address has
+// changed during the ticket's lifetime. The gift reaches the inviter through any member that is
+// listed in the seed and relays to the inviter.
 func TestJoin_FindsMovedInviterThroughMember(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, public := newTestCircle(t, n.AddMachine())
@@ -108,7 +110,7 @@ func TestJoin_FindsMovedInviterThroughMember(t *testing.T) {
 			House: ident.NewHouseID(), HouseName: "Elm Row", Keeper: ident.NewAccountID(), KeeperKey: testKey(t, 103).Public(),
 		}, public.key, home.key))
 		w.startMember(home)
-		tk := mustIssueTicket(t, home.inviter, TicketOptions{TTL: GiftTicketTTL, GiftRecipient: "Mill Lane"}) // before any member relays to it
+		tk := mustIssueTicket(t, home.inviter, TicketOptions{TTL: GiftTicketTTL, GiftRecipient: "Mill Lane"}) // issued before any member relays to the inviter
 		if tk.Relay != nil {
 			t.Fatal("the ticket names a relay: this test has lost its point")
 		}

@@ -15,93 +15,99 @@ import (
 )
 
 const (
-	// ScreenTicketTTL is how long a ticket lives that is shown on a screen.
+	// ScreenTicketTTL is the lifetime of a ticket that is displayed on a screen.
 	ScreenTicketTTL = 10 * time.Minute
-	// GiftTicketTTL is how long a ticket lives that travels on a card.
+	// GiftTicketTTL is the lifetime of a ticket that is sent to a friend on an SD card.
 	GiftTicketTTL = 30 * 24 * time.Hour
 
-	messageTimeout       = 20 * time.Second // for each message but the decision
-	maxConcurrentJoiners = 16               // joiners at once
+	messageTimeout       = 20 * time.Second // applies to every message except the decision
+	maxConcurrentJoiners = 16
 )
 
 var (
-	// ErrNoCircle says that this box is in no circle, so nobody can join it here.
+	// ErrNoCircle is returned if this box is not in a circle, so that it cannot invite another box.
 	ErrNoCircle = errors.New("box is in no circle")
-	// ErrNotPending says that nobody of that name waits.
+	// ErrNotPending is returned if the given box is not waiting for a decision.
 	ErrNotPending = errors.New("no such box is waiting")
-	// ErrNoTicket says that there is no such open ticket.
+	// ErrNoTicket is returned if no open ticket has the given ID.
 	ErrNoTicket = errors.New("no such open ticket")
 )
 
-// Config says what a Desk works with. Host, Key, Circle and Admit are needed.
+// Config holds the dependencies of an Inviter. Host, Key, Roster and Admit are required.
 type Config struct {
 	Host *p2p.Host
-	Key  ident.Key // of this box: it signs admissions
-	Dir  string    // where tickets are kept; "" = in memory only
+	Key  ident.Key // this box's key, which signs admissions
+	Dir  string    // directory of the ticket file; "" keeps tickets in memory only
 
-	// Roster returns the present roster, nil when the box is in no circle.
+	// Roster returns the current roster, or nil if this box is not in a circle.
 	Roster func() *roster.State
 
-	// Admit lets a box in: the change bears both signatures. It is called again for
-	// a box that has not received its welcome, with a new change; it then only
-	// makes the welcome again. A *Refusal is passed on to the joiner, any other
-	// error is returned by Approve, and the joiner goes on waiting.
+	// Admit adds a box to the circle. The change carries the signatures of both the inviter and the
+	// joiner.
+	//
+	// If a box has not received its welcome, the function is called again with a new change, and
+	// must then only build the welcome again. A *RefusalError is passed on to the joiner. Any other
+	// error is returned by Approve, and the joiner keeps waiting.
 	Admit func(context.Context, Application, roster.Change) (Welcome, error)
 
-	// CircleInfo says how the circle looks to who brings a box under the login name, which
-	// may be any text; nil = joiners are told nothing, and only new keepers join.
+	// CircleInfo describes the circle to a joiner whose keeper has the given login name, which may
+	// be any text. If the function is nil, joiners learn nothing about the circle, and only new
+	// keepers can join.
 	CircleInfo func(login string) CircleInfo
 
-	// RequiredLevel returns the level of formats that a joiner must read; nil = 1.
+	// RequiredLevel returns the format level that a joiner must be able to read. A nil function
+	// means level 1.
 	RequiredLevel func() uint64
-	// SendRelease hands the release of this box to Joiner.InstallRelease; nil = it has none.
+	// SendRelease sends this box's software release to Joiner.InstallRelease. It is nil if the box
+	// has no release to send.
 	SendRelease func(p2p.Stream) error
 
-	Now    func() time.Time // by which tickets end; nil = time.Now
-	Logger *slog.Logger     // nil = none
+	Now    func() time.Time // wall clock for ticket expiry; nil means time.Now
+	Logger *slog.Logger     // nil disables logging
 }
 
-// PendingJoin is a box that waits for a person's yes.
+// PendingJoin describes a box that is waiting for a user to approve it.
 type PendingJoin struct {
 	Box               ident.BoxID
-	TicketID          string // its ID
+	TicketID          string
 	Application       Application
-	VerificationWords []VerificationWord // the joiner shows the same
+	VerificationWords []VerificationWord // the joiner displays the same words
 	WaitingSince      time.Time
-	ExistingKeeper    bool // the keeper's account is one of the circle, and its password was right
-	ExistingHouse     bool // it stands in a house that has a box already
+	ExistingKeeper    bool // the keeper has an account in the circle and knew its password
+	ExistingHouse     bool // the box joins a house that already has a box
 }
 
-// Inviter makes tickets and lets in the boxes that come with them.
+// Inviter issues tickets and admits the boxes that present them.
 type Inviter struct {
 	cfg Config
 	log *slog.Logger
 
 	mu             sync.Mutex
 	store          *ticketStore
-	lastWallTime   time.Time // at the last look
-	lastClockCheck time.Time // when that was, for the time that has run since
+	lastWallTime   time.Time // wall-clock time at the last clock check
+	lastClockCheck time.Time // time of that check, for measuring the elapsed time
 	pending        map[ident.BoxID]*joinRequest
-	outdatedBoxes  map[string]*OutdatedBox // by ticket
+	outdatedBoxes  map[string]*OutdatedBox // keyed by ticket ID
 	activeStreams  int
 	changed        chan struct{}
 }
 
-// joinRequest is a joiner that has proved to know the secret.
+// joinRequest is the request of a joiner that has proved that it knows the ticket's secret.
 type joinRequest struct {
 	PendingJoin
-	admission  roster.Change     // signed by the joiner
-	decisionCh chan joinDecision // capacity 1
-	approving  bool              // an approval is under way; guarded by Desk.mu
+	admission  roster.Change     // the admission, signed by the joiner
+	decisionCh chan joinDecision // has capacity 1
+	approving  bool              // Approve is in progress; guarded by Inviter.mu
 }
 
-// joinDecision is what a visit ends with: a welcome or a refusal.
+// joinDecision is the outcome of a join request: either a welcome or a refusal.
 type joinDecision struct {
 	welcome Welcome
 	refusal *RefusalError
 }
 
-// NewInviter makes a Desk and has the host serve it.
+// NewInviter creates an Inviter and registers it with the host as the handler of the pairing
+// protocol.
 func NewInviter(cfg Config) (*Inviter, error) {
 	if cfg.Host == nil || cfg.Roster == nil || cfg.Admit == nil || cfg.Key.IsZero() {
 		return nil, errors.New("pair: incomplete configuration")
@@ -123,7 +129,8 @@ func NewInviter(cfg Config) (*Inviter, error) {
 	return d, nil
 }
 
-// refuseWaiting refuses all who wait with the ticket, but one. Callers hold d.mu.
+// refuseWaiting refuses every box that is waiting with the ticket, apart from the box except. The
+// caller must hold d.mu.
 func (d *Inviter) refuseWaiting(id string, except ident.BoxID, code RefusalCode) {
 	for box, v := range d.pending {
 		if v.TicketID == id && box != except {
@@ -132,7 +139,8 @@ func (d *Inviter) refuseWaiting(id string, except ident.BoxID, code RefusalCode)
 	}
 }
 
-// resolveRequest ends a visit, once. Callers hold d.mu.
+// resolveRequest delivers the decision on a pending request. It does nothing if the request is not
+// pending. The caller must hold d.mu.
 func (d *Inviter) resolveRequest(v *joinRequest, outcome joinDecision) {
 	if d.pending[v.Box] == v {
 		delete(d.pending, v.Box)
@@ -140,7 +148,7 @@ func (d *Inviter) resolveRequest(v *joinRequest, outcome joinDecision) {
 	}
 }
 
-// PendingJoins returns who waits for a decision, the longest first.
+// PendingJoins returns the boxes that are waiting for a decision, longest-waiting first.
 func (d *Inviter) PendingJoins() []PendingJoin {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -157,7 +165,7 @@ func (d *Inviter) PendingJoins() []PendingJoin {
 	return out
 }
 
-// Changed is closed when a ticket or a waiting box has changed.
+// Changed returns a channel that is closed at the next change to a ticket or a waiting box.
 func (d *Inviter) Changed() <-chan struct{} {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -171,8 +179,8 @@ func (d *Inviter) notifyChanged() {
 	d.mu.Unlock()
 }
 
-// Approve lets a waiting box in. On an error that is no *Refusal the box goes on
-// waiting, and Approve may be called again.
+// Approve admits a waiting box. After an error other than a *RefusalError, the box keeps waiting
+// and Approve may be called again.
 func (d *Inviter) Approve(ctx context.Context, box ident.BoxID) error {
 	d.mu.Lock()
 	v := d.pending[box]
@@ -188,7 +196,7 @@ func (d *Inviter) Approve(ctx context.Context, box ident.BoxID) error {
 	defer d.mu.Unlock()
 	v.approving = false
 	if current := d.pending[box]; current != nil && current.TicketID == v.TicketID {
-		v = current // it came anew meanwhile
+		v = current // the joiner reconnected in the meantime
 	}
 	if r := asRefusal(err); r != nil {
 		d.resolveRequest(v, joinDecision{refusal: r})
@@ -201,9 +209,9 @@ func (d *Inviter) Approve(ctx context.Context, box ident.BoxID) error {
 	return nil
 }
 
-// admit calls Config.Admit between two notes about the ticket: for whom it is, and
-// that it is used. After a crash between the two the ticket is open still, and the
-// box is admitted again with it, which changes nothing.
+// admit calls Config.Admit between two writes of the ticket. The first write records which box the
+// ticket is for, and the second marks the ticket as used. After a crash between the two writes, the
+// ticket is still open. The box is then admitted with it again, which has no further effect.
 func (d *Inviter) admit(ctx context.Context, v *joinRequest) (Welcome, error) {
 	if err := d.recordTicketUse(v, TicketOpen); err != nil {
 		return Welcome{}, err
@@ -218,7 +226,7 @@ func (d *Inviter) admit(ctx context.Context, v *joinRequest) (Welcome, error) {
 	return w, err
 }
 
-// recordTicketUse keeps on disk that an open ticket is for the visitor, and in which state.
+// recordTicketUse durably binds an open ticket to the requesting box and sets the ticket's state.
 func (d *Inviter) recordTicketUse(v *joinRequest, state TicketState) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -234,7 +242,7 @@ func (d *Inviter) recordTicketUse(v *joinRequest, state TicketState) error {
 	return d.store.put(s, now)
 }
 
-// Reject refuses a waiting box. Its ticket stays open, for the right one.
+// Reject refuses a waiting box. The ticket stays open, so that the intended box can still use it.
 func (d *Inviter) Reject(box ident.BoxID) error {
 	d.mu.Lock()
 	v := d.pending[box]

@@ -6,14 +6,14 @@ import (
 	"redhen/provision/ticket"
 )
 
-// TicketOptions say what a ticket is good for.
+// TicketOptions sets the lifetime and the permissions of a new ticket.
 type TicketOptions struct {
-	TTL           time.Duration // 0 = ScreenTicketTTL
-	AutoApprove   bool          // let the box in without asking a person: a gift whose giver said so
-	GiftRecipient string        // the house or person that the box is for: it may come without a keeper of its own
+	TTL           time.Duration // 0 means ScreenTicketTTL
+	AutoApprove   bool          // admit without asking a user; the giver of a gift may choose this
+	GiftRecipient string        // house or person that the box is for; if set, the box needs no keeper of its own
 }
 
-// Issue makes a ticket. Only the returned value holds the secret.
+// Issue creates a ticket. The secret is not stored: only the returned value contains it.
 func (d *Inviter) Issue(opts TicketOptions) (ticket.Ticket, error) {
 	state := d.cfg.Roster()
 	if state == nil {
@@ -43,7 +43,8 @@ func (d *Inviter) Issue(opts TicketOptions) (ticket.Ticket, error) {
 	return t, nil
 }
 
-// Tickets returns the tickets of the last 60 days and of gifts that never came, the oldest first.
+// Tickets returns the tickets of the last 60 days and those of gifts that have never joined, oldest
+// first.
 func (d *Inviter) Tickets() []IssuedTicket {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -55,7 +56,7 @@ func (d *Inviter) Tickets() []IssuedTicket {
 	return out
 }
 
-// Revoke takes an open ticket back; who waits with it is refused.
+// Revoke revokes an open ticket and refuses the boxes that are waiting with it.
 func (d *Inviter) Revoke(id string) error {
 	d.mu.Lock()
 	now := d.now()
@@ -75,6 +76,7 @@ func (d *Inviter) Revoke(id string) error {
 	return err
 }
 
+// updateJoinWindow locks d.mu and calls updateJoinWindowLocked.
 func (d *Inviter) updateJoinWindow() {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -23,75 +23,80 @@ const (
 	maxRetryDelay = 15 * time.Second
 )
 
-// Joiner is a box that wants to join with a ticket.
+// Joiner holds the configuration of a box that joins a circle with a ticket.
 type Joiner struct {
 	Host          *p2p.Host
-	Key           ident.Key // of this box
+	Key           ident.Key // this box's key
 	Ticket        ticket.Ticket
-	ExtraRoutes   []Route // further ways to the inviter, for a ticket that is old
+	ExtraRoutes   []Route // further routes to the inviter, in case the ticket is old
 	Application   Application
-	CurrentCircle ident.CircleID // the circle this box is in, which must be none
+	CurrentCircle ident.CircleID // must be empty: a member of a circle cannot join
 
-	// CompleteApplication completes the application with what the circle told about the keeper named
-	// in it. For an account of the circle it leaves Account empty and returns the
-	// keeper's key, else no key. It may be called again after a broken connection. Its
-	// error is what Join returns. nil: the application is complete.
+	// CompleteApplication completes the application with what the inviter reported about the keeper
+	// that the application names. For an existing account, it leaves Account empty and returns the
+	// keeper's key. Otherwise it returns the zero key.
+	//
+	// The function may be called again after a broken connection. If it fails, Join returns its
+	// error. A nil function means that the application is already complete.
 	CompleteApplication func(context.Context, CircleInfo, Application) (Application, ident.Key, error)
 
-	// FormatLevel is the level of formats that this box reads, and will not go back from; 0 = 1.
+	// FormatLevel is the format level that this box can read and will not be rolled back from. Zero
+	// means level 1.
 	FormatLevel uint64
-	// InstallRelease installs the release that the inviter hands to a gift that is too old, and has the
-	// box restart. nil: it takes none.
+	// InstallRelease installs the software release that the inviter sends to an outdated gift box,
+	// and then restarts the box. It is nil if the box does not accept releases.
 	InstallRelease func(context.Context, p2p.Stream) error
 
-	OnProgress func(JoinProgress) // called from Join; nil = nobody looks
-	Logger     *slog.Logger       // nil = none
+	OnProgress func(JoinProgress) // called from Join; may be nil
+	Logger     *slog.Logger       // nil disables logging
 
-	reachedInviter bool // the inviter answered at the last try
-	updateAttempts int  // tries of Renew since it waited last
+	reachedInviter bool // the inviter answered the last attempt
+	updateAttempts int  // calls of InstallRelease since the last StageWaiting
 }
 
-// Route is a box with its addresses: the inviter itself, or a member that relays to it.
+// Route is a box with its addresses, through which the inviter may be reached. The box is either
+// the inviter itself or a member that relays to the inviter.
 type Route struct {
 	Box   ident.BoxID
 	Addrs []netip.AddrPort
 }
 
-// MaxExtraRoutes is how many ways Join tries beside those of the ticket.
+// MaxExtraRoutes is the number of routes that Join tries in addition to those in the ticket.
 const MaxExtraRoutes = 32
 
-// Stage is how far a joiner has come.
+// Stage says how far a joiner has progressed.
 type Stage int
 
 const (
-	StageConnecting Stage = iota // to the inviter's box
-	StageWaiting                 // for the inviter's yes
-	StageAdmitted                // the welcome has come
-	StageUpdating                // it gets the inviter's release, and begins anew with that
+	StageConnecting Stage = iota // connecting to the inviter's box
+	StageWaiting                 // waiting for the inviter's approval
+	StageAdmitted                // the welcome has arrived
+	StageUpdating                // receiving the inviter's release, and then restarting with it
 )
 
-// JoinProgress is what a joiner's page shows.
+// JoinProgress is the state of a join attempt, for display on the joiner's web page.
 type JoinProgress struct {
 	Stage             Stage
-	Err               error              // why the last try to connect failed; nil = the first is under way
-	CircleName        string             // from Waiting on
-	InviterName       string             // name of the inviter's box, from Waiting on
-	VerificationWords []VerificationWord // from Waiting on; the inviter shows the same
-	CircleInfo        CircleInfo         // from Waiting on
+	Err               error              // why the last attempt failed; nil during the first attempt
+	CircleName        string             // set from StageWaiting on
+	InviterName       string             // name of the inviter's box; set from StageWaiting on
+	VerificationWords []VerificationWord // set from StageWaiting on; the inviter displays the same
+	CircleInfo        CircleInfo         // set from StageWaiting on
 }
 
-// permanentError is an error of Joiner.CompleteApplication: trying again would not help.
+// permanentError wraps an error from Joiner.CompleteApplication. Retrying the join would not help.
 type permanentError struct{ error }
 
 func (u permanentError) Unwrap() error { return u.error }
 
-// Join asks to join until it is let in, is refused (*Refusal), or ctx ends. What
-// breaks on the way, also a restart of the inviter's box, it tries again; a box
-// that restarts itself calls Join again with the same ticket.
+// Join asks the inviter to admit this box. It returns when the box is admitted, when the box is
+// refused with a *RefusalError, or when ctx is done. It retries after any connection failure,
+// including a restart of the inviter's box. If the joining box itself restarts, it calls Join again
+// with the same ticket.
 //
-// The caller then tells the host of its members (SetMembers, Learn). It has the
-// welcome's roster verified: the chain is that of the inviter's circle, and this
-// box is in it.
+// Join verifies the roster in the welcome: the chain belongs to the inviter's circle, and this box
+// is a member. The caller must then tell the host about the members, with [p2p.Host.SetMembers] and
+// [p2p.Host.AddAddrHints].
 func Join(ctx context.Context, j Joiner) (Welcome, error) {
 	if j.CurrentCircle != "" {
 		return Welcome{}, &RefusalError{CodeAlreadyInCircle}
@@ -119,8 +124,8 @@ func Join(ctx context.Context, j Joiner) (Welcome, error) {
 	return w, err
 }
 
-// dialTargets are the ways to the inviter, those of the ticket first. Each is tried by
-// itself: a relay that is gone must not spoil one that is there.
+// dialTargets returns the dial targets for the inviter, with the ticket's own target first. Each
+// target is tried separately, so that an unreachable relay cannot block a reachable one.
 func (j *Joiner) dialTargets() []p2p.PairingTarget {
 	first := p2p.PairingTarget{Box: j.Ticket.Inviter, Addrs: j.Ticket.Addrs}
 	if r := j.Ticket.Relay; r != nil {
@@ -139,6 +144,8 @@ func (j *Joiner) dialTargets() []p2p.PairingTarget {
 	return all[:min(len(all), MaxExtraRoutes+1)]
 }
 
+// joinWithRetry tries the targets in turn, with exponential backoff, until the join succeeds or
+// fails permanently.
 func (j *Joiner) joinWithRetry(ctx context.Context, targets []p2p.PairingTarget) (Welcome, error) {
 	j.OnProgress(JoinProgress{Stage: StageConnecting})
 	wait := time.Second
@@ -163,12 +170,12 @@ func (j *Joiner) joinWithRetry(ctx context.Context, targets []p2p.PairingTarget)
 		j.Logger.Debug("not joined yet", "err", err)
 		j.OnProgress(JoinProgress{Stage: StageConnecting, Err: err})
 		if j.reachedInviter && time.Since(start) > maxRetryDelay {
-			wait = time.Second // it had come far
+			wait = time.Second // the attempt had progressed far, so reset the backoff
 		}
 		if j.reachedInviter {
-			n-- // this way is a good one
+			n-- // this route works, so use it again
 		} else if (n+1)%len(targets) > 0 {
-			continue // to the next way, at once
+			continue // try the next route without delay
 		}
 		select {
 		case <-ctx.Done():
@@ -178,8 +185,9 @@ func (j *Joiner) joinWithRetry(ctx context.Context, targets []p2p.PairingTarget)
 	}
 }
 
-// addWorkingAddrs adds the way that led to the inviter to those that its box knows of itself: a router
-// may have made it, and when the link falls it is the one that is known to lead there.
+// addWorkingAddrs adds the addresses through which the inviter was reached to the addresses that
+// the inviter reported. The inviter may not know them, because a router may have created them. If
+// the link drops, they are the ones that are known to work.
 func (w *Welcome) addWorkingAddrs(target p2p.PairingTarget) {
 	for _, a := range target.Addrs {
 		if !slices.Contains(w.Addrs[target.Box], a) {
@@ -188,7 +196,7 @@ func (w *Welcome) addWorkingAddrs(target p2p.PairingTarget) {
 	}
 }
 
-// attemptJoin goes once through the protocol.
+// attemptJoin runs the protocol once against one target.
 func (j *Joiner) attemptJoin(ctx context.Context, target p2p.PairingTarget) (Welcome, error) {
 	j.reachedInviter = false
 	s, err := j.openStream(ctx, target)
@@ -216,7 +224,7 @@ func (j *Joiner) attemptJoin(ctx context.Context, target p2p.PairingTarget) (Wel
 			Stage: StageWaiting, CircleName: c.CircleName, InviterName: c.InviterName, CircleInfo: g,
 			VerificationWords: verificationWords(deriveProofKey(j.Ticket.Secret), j.Ticket.Inviter, j.Host.Self()),
 		})
-		s.SetDeadline(time.Time{}) // a person decides; a dead path ends the stream
+		s.SetDeadline(time.Time{}) // a user decides; a dead connection ends the stream
 		if r, err = readReply(s, maxWelcomeFrameSize); err != nil {
 			return Welcome{}, err
 		}
@@ -232,8 +240,8 @@ func (j *Joiner) attemptJoin(ctx context.Context, target p2p.PairingTarget) (Wel
 	return j.verifyWelcome(w, c)
 }
 
-// sendApplication says hello, has the inviter prove itself, asks for the guide, and answers
-// with the application.
+// sendApplication sends the hello, verifies the inviter's proof, requests the circle info, and then
+// sends the application.
 func (j *Joiner) sendApplication(ctx context.Context, s p2p.Stream) (c challengeMessage, g CircleInfo, err error) {
 	c, tr, err := j.exchangeHello(s)
 	if err != nil {
@@ -248,7 +256,7 @@ func (j *Joiner) sendApplication(ctx context.Context, s p2p.Stream) (c challenge
 		if app, keeper, err = j.CompleteApplication(ctx, g, app); err != nil {
 			return c, g, permanentError{err}
 		}
-		s.SetDeadline(time.Now().Add(messageTimeout)) // a slow board has hashed a password
+		s.SetDeadline(time.Now().Add(messageTimeout)) // hashing a password takes long on a slow board
 	}
 	app.Extra = j.encodeCapabilities()
 	if app.Gift {
@@ -276,7 +284,8 @@ func firstError(errs ...error) error {
 	return nil
 }
 
-// exchangeHello says hello and has the inviter prove that it knows the secret.
+// exchangeHello sends the hello and verifies, from the challenge, that the inviter knows the
+// ticket's secret.
 func (j *Joiner) exchangeHello(s p2p.Stream) (c challengeMessage, tr transcript, err error) {
 	h := helloMessage{Version: protocolVersion, TicketID: j.Ticket.ID()}
 	rand.Read(h.Nonce[:]) // never fails
@@ -299,11 +308,11 @@ func (j *Joiner) exchangeHello(s p2p.Stream) (c challengeMessage, tr transcript,
 	return c, tr, nil
 }
 
-// requestCircleInfo proves that this box knows the secret and gets the guide.
+// requestCircleInfo proves that this box knows the ticket's secret and receives the circle info.
 func (j *Joiner) requestCircleInfo(s p2p.Stream, c challengeMessage, tr transcript, key [32]byte) (CircleInfo, error) {
 	q := infoRequest{Login: j.Application.KeeperName}
 	if j.Application.Gift {
-		q.Login = "" // nobody is there yet who could open a sealed key: so none is sent
+		q.Login = "" // no user is present to decrypt a sealed key, so request none
 	}
 	tr.Role, tr.Body = "asker", append(c.encodeWithoutProof(), q.encodeWithoutProof()...)
 	q.Proof = tr.mac(key)
@@ -320,7 +329,7 @@ func (j *Joiner) requestCircleInfo(s p2p.Stream, c challengeMessage, tr transcri
 	return *r.CircleInfo, nil
 }
 
-// readReply reads one reply; a refusal is an error.
+// readReply reads one reply from the inviter. It returns a refusal as an error.
 func readReply(s p2p.Stream, limit int) (inviterReply, error) {
 	var r inviterReply
 	if err := wire.Read(s, limit, &r); err != nil {
@@ -332,7 +341,7 @@ func readReply(s p2p.Stream, limit int) (inviterReply, error) {
 	return r, nil
 }
 
-// verifyWelcome replays the roster and checks that it lets this box in.
+// verifyWelcome replays the roster in the welcome and checks that it admits this box.
 func (j *Joiner) verifyWelcome(w Welcome, c challengeMessage) (Welcome, error) {
 	state, err := roster.Replay(w.Roster)
 	if err != nil {

@@ -12,21 +12,24 @@ import (
 	"redhen/provision/wire"
 )
 
-// What a joiner says of its program stands in Application.Extra, which inviters of level 1 take
-// and do not look at: a byte with the level of formats that it reads, a byte of flags, and
-// whatever later programs add. One of level 1 says nothing.
-const flagAcceptsRelease = 1 // flag: it would install the inviter's release now
+// flagAcceptsRelease is set in the flags byte of Application.Extra if the joiner is ready to
+// install the inviter's release.
+//
+// A joiner describes its software in Application.Extra, which inviters of format level 1 accept but
+// ignore. The first byte is the format level that the joiner can read, and the second byte holds
+// flags. Later versions may append more. A joiner of level 1 leaves Extra empty.
+const flagAcceptsRelease = 1
 
 const (
-	maxUpdateAttempts      = 3              // tries in a row to get the release; then the giver is told
-	outdatedGiftRetryDelay = time.Hour      // a gift that is too old waits so long, and tries again
-	outdatedReportTTL      = 24 * time.Hour // a box that was too old is spoken of
+	maxUpdateAttempts      = 3              // consecutive attempts to get the release before the giver is notified
+	outdatedGiftRetryDelay = time.Hour      // how long an outdated gift waits before it tries again
+	outdatedReportTTL      = 24 * time.Hour // how long an outdated box is reported after its attempt
 )
 
-// errRetryJoin ends a talk so that the joiner begins a new one.
+// errRetryJoin aborts the stream so that the joiner starts a new attempt.
 var errRetryJoin = errors.New("the joiner is to ask again")
 
-// FormatLevel returns the level of formats that the joiner reads.
+// FormatLevel returns the format level that the joiner can read.
 func (a Application) FormatLevel() uint64 {
 	if len(a.Extra) == 0 {
 		return 1
@@ -38,7 +41,7 @@ func (a Application) acceptsRelease() bool {
 	return len(a.Extra) > 1 && a.Extra[1]&flagAcceptsRelease != 0
 }
 
-// encodeCapabilities is what the joiner says of its own.
+// encodeCapabilities returns the value of Application.Extra that describes this box's software.
 func (j *Joiner) encodeCapabilities() []byte {
 	extra := []byte{byte(min(j.FormatLevel, math.MaxUint8)), 0}
 	if j.InstallRelease != nil && j.updateAttempts < maxUpdateAttempts {
@@ -47,8 +50,8 @@ func (j *Joiner) encodeCapabilities() []byte {
 	return extra
 }
 
-// receiveRelease takes the inviter's release, and waits for the restart that follows. It always returns
-// an error: this program does not join.
+// receiveRelease installs the inviter's release and waits for the restart that follows. It always
+// returns an error, because the running version does not join.
 func (j *Joiner) receiveRelease(ctx context.Context, s p2p.Stream, c challengeMessage) error {
 	if j.InstallRelease == nil {
 		return &RefusalError{CodeMalformed}
@@ -65,16 +68,19 @@ func (j *Joiner) receiveRelease(ctx context.Context, s p2p.Stream, c challengeMe
 	return ctx.Err()
 }
 
-// OutdatedBox is a box that came with a ticket and does not read what the circle keeps.
+// OutdatedBox describes a box that presented a ticket but cannot read the circle's format level.
 type OutdatedBox struct {
-	BoxName, HouseName string // as it calls them
+	BoxName, HouseName string // the names in the box's application
 	Gift               bool
-	LastAttempt        time.Time // when it came last
+	LastAttempt        time.Time // time of the box's last attempt
 }
 
-// handleOutdatedJoiner deals with a joiner that does not read the circle's level; its ticket stays as it is.
-// Whoever brings a box is told. Whoever was given one can do nothing about it: a gift gets the
-// release of this box, or else waits as for a yes, and its giver is told.
+// handleOutdatedJoiner handles a joiner that cannot read the circle's format level. The ticket is
+// left unchanged.
+//
+// A user who is setting up their own box receives a refusal. The recipient of a gift cannot fix the
+// problem, so a gift receives this box's release instead. If that is not possible, the gift waits
+// as it would for approval, and its giver is notified.
 func (d *Inviter) handleOutdatedJoiner(ctx context.Context, v *joinRequest, s p2p.Stream) error {
 	a := v.Application
 	if a.Gift && a.acceptsRelease() && d.cfg.SendRelease != nil {
@@ -93,12 +99,13 @@ func (d *Inviter) handleOutdatedJoiner(ctx context.Context, v *joinRequest, s p2
 	}
 	defer context.AfterFunc(ctx, func() { s.Reset() })()
 	s.SetDeadline(time.Now().Add(outdatedGiftRetryDelay))
-	s.Read(make([]byte, 1)) // until it goes away, or the time is up
+	s.Read(make([]byte, 1)) // wait until the joiner disconnects or the deadline passes
 	return errRetryJoin
 }
 
-// recordOutdatedBox remembers that a visitor was too old; nil: it was not. That takes the place of
-// what was known of its ticket, and of its house, which may have got another ticket meanwhile.
+// recordOutdatedBox records that the requesting box is outdated, or that it is not if o is nil. It
+// replaces any earlier record for the same ticket. It also replaces any record for the same house,
+// which may have received another ticket in the meantime.
 func (d *Inviter) recordOutdatedBox(v *joinRequest, o *OutdatedBox) {
 	defer d.notifyChanged()
 	d.mu.Lock()
@@ -111,7 +118,8 @@ func (d *Inviter) recordOutdatedBox(v *joinRequest, o *OutdatedBox) {
 	}
 }
 
-// outdatedBoxFor is the box that is still spoken of with a ticket, or nil. Callers hold d.mu.
+// outdatedBoxFor returns the outdated box that is still reported for a ticket, or nil. The caller
+// must hold d.mu.
 func (d *Inviter) outdatedBoxFor(s ticketRecord) *OutdatedBox {
 	if o := d.outdatedBoxes[s.ID]; o != nil && s.State == TicketOpen && time.Since(o.LastAttempt) < outdatedReportTTL {
 		return o

@@ -36,7 +36,7 @@ func TestOutdatedBox_LeavesTicketOpen(t *testing.T) {
 		defer cancel()
 		done := j.joinAsync(ctx, tk)
 		p := waitForPendingJoin(t, m)
-		w.level.Store(2) // while it waits
+		w.level.Store(2) // raise the level while the joiner is waiting
 		for _, err := range []error{m.inviter.Approve(ctx, p.Box), (<-done).err} {
 			if r := asRefusal(err); r == nil || r.Code != CodeBoxTooOld {
 				t.Fatalf("got %v, want TooOld", err)
@@ -45,7 +45,7 @@ func TestOutdatedBox_LeavesTicketOpen(t *testing.T) {
 		if got := m.inviter.Tickets()[0]; got.State != TicketOpen || got.OutdatedBox == nil || got.OutdatedBox.BoxName != "Mill" {
 			t.Fatalf("the ticket: %+v", got)
 		}
-		<-j.joinAsync(ctx, mustIssueTicket(t, m.inviter, TicketOptions{})) // as old, with another invite
+		<-j.joinAsync(ctx, mustIssueTicket(t, m.inviter, TicketOptions{})) // the same outdated box tries another ticket
 		j.formatLevel = 2
 		done = j.joinAsync(ctx, tk)
 		p = waitForPendingJoin(t, m)
@@ -63,7 +63,7 @@ func TestOutdatedBox_LeavesTicketOpen(t *testing.T) {
 
 func TestOutdatedGift_ReceivesReleaseOrIsReported(t *testing.T) {
 	for name, tc := range map[string]struct {
-		failures, attempts int32 // no tries: it takes no updates
+		failures, attempts int32 // zero attempts means that the box accepts no updates
 		stage              Stage
 	}{
 		"it takes it":         {0, 1, StageUpdating},

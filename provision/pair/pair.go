@@ -1,26 +1,36 @@
-// Package pair is the protocol by which a box with a ticket joins a circle: the
-// inviter's Desk, the joiner's Join, and the words that both show.
+// Package pair implements the protocol by which a box joins a circle with a ticket. The inviting
+// box runs an [Inviter], the joining box calls [Join], and both display the same verification
+// words.
 //
-//	joiner  → hello      the ticket's name, a nonce
-//	inviter → challenge  proof that it knows the secret, a nonce, the circle
-//	joiner  → question   proof that it knows the secret; the login of its keeper
-//	inviter → guide      the houses, the keepers, and that account if it is one of the circle
-//	joiner  → apply      proof again; who it is; its signature of the admission, and its
-//	                     keeper's of the talk when the account is one of the circle
-//	inviter → waiting    both sides show the same words
-//	inviter → welcome    after a person approved: the roster, and where the others are
+// A ticket is an invitation that contains the inviter's addresses and a secret. The roster is the
+// chain of signed changes that lists the boxes of the circle. A gift is a box that a member
+// prepares for a friend; the giver is its keeper until the friend claims it. A format level is the
+// version of the stored formats that a box can read.
 //
-// A joiner that does not read the circle's level of formats gets no welcome: see level.go.
+// The messages are:
 //
-// The connection is authenticated by both boxes' keys already, so a proof is an
-// HMAC over those keys and is worth nothing between any other two. A broken
-// connection begins anew at hello; nothing is used up before the welcome.
+//	joiner  → hello         the ticket's ID and a nonce
+//	inviter → challenge     proof of the secret, a nonce, and the circle's ID and name
+//	joiner  → info request  proof of the secret, and the login name of the joiner's keeper
+//	inviter → circle info   the houses, the keepers, and that login's account if it exists
+//	joiner  → application   another proof, the joiner's details, and its signature of the
+//	                        admission; for an existing account, also the keeper's
+//	                        signature of the handshake
+//	inviter → waiting       both sides display the same verification words
+//	inviter → welcome       after a user's approval: the roster and the members' addresses
 //
-// A keeper whose house burnt comes back under the old account: its key, sealed with
-// the password, is in the guide; who opens it signs with it. So the password leaves
-// the joining box in no form, and the inviter knows that it was right before anybody
-// is asked. Passwords could be guessed at a sealed key; only who has the ticket sees
-// any, and three at most.
+// A joiner that cannot read the circle's format level receives no welcome: see level.go.
+//
+// The connection is already authenticated with the keys of both boxes. A proof is an HMAC over
+// those keys, so it is useless between any other two boxes. After a broken connection, the protocol
+// restarts at the hello. The ticket is not used up before the welcome.
+//
+// A keeper whose house has burnt down can join with a new box under the existing account. The
+// circle info contains the keeper's key, sealed (encrypted) with the account's password. The joiner
+// decrypts the key and signs with it. The password therefore never leaves the joining box in any
+// form, and the inviter knows that it was correct before any user is asked for approval. A sealed
+// key allows offline password guessing, so only a box that has the ticket receives sealed keys, and
+// it receives at most three.
 package pair
 
 import (
@@ -38,7 +48,7 @@ import (
 	"redhen/provision/wire"
 )
 
-// Protocol is the libp2p protocol of pairing.
+// Protocol is the libp2p protocol ID for pairing.
 const Protocol = "/redhen/pair/1"
 
 const (
@@ -46,27 +56,27 @@ const (
 	maxHelloSize           = 256
 	maxChallengeSize       = 1 << 10
 	maxApplicationSize     = 80 << 10
-	maxOpaqueFieldSize     = 32 << 10 // Application.Account and Extra, each
-	maxWelcomeFrameSize    = 1 << 20  // a frame of the welcome
+	maxOpaqueFieldSize     = 32 << 10 // for each of Application.Account and Application.Extra
+	maxWelcomeFrameSize    = 1 << 20  // for one frame of the welcome
 	targetWelcomeFrameSize = 256 << 10
 	maxWelcomeBoxes        = 2 * p2p.MaxMembers // boxes in Welcome.Addrs
 	maxAddrsPerBox         = 16
 )
 
-// Application is what a joiner says about itself.
+// Application describes a joining box, its house and its keeper to the inviter.
 type Application struct {
 	BoxName    string            `cbor:"1,keyasint"`
-	House      ident.HouseID     `cbor:"2,keyasint,omitempty"` // a house of the circle; empty = a new one, which Join draws
-	HouseName  string            `cbor:"3,keyasint,omitempty"` // may be empty for a house of the circle
+	House      ident.HouseID     `cbor:"2,keyasint,omitempty"` // an existing house; if empty, Join generates a new ID
+	HouseName  string            `cbor:"3,keyasint,omitempty"` // may be empty for an existing house
 	Keeper     ident.AccountID   `cbor:"4,keyasint"`
 	KeeperKey  ed25519.PublicKey `cbor:"5,keyasint"`
 	KeeperName string            `cbor:"6,keyasint,omitempty"`
-	Account    []byte            `cbor:"7,keyasint,omitempty"` // the appliance's record of a new keeper; opaque here; empty = an account of the circle
-	Extra      []byte            `cbor:"8,keyasint,omitempty"` // of its program, see Reads; set by Join
-	Time       int64             `cbor:"9,keyasint,omitempty"` // milliseconds since 1970 by the joiner's clock; set by Join
+	Account    []byte            `cbor:"7,keyasint,omitempty"` // the appliance's opaque record of a new keeper; empty for an existing account
+	Extra      []byte            `cbor:"8,keyasint,omitempty"` // describes the joiner's software, see FormatLevel; set by Join
+	Time       int64             `cbor:"9,keyasint,omitempty"` // Unix milliseconds by the joiner's clock; set by Join
 
-	// Gift says that the box is one, and that whoever keeps the inviter's box keeps it
-	// for now: Join fills in Keeper and KeeperKey. KeeperName is then the person it is for.
+	// Gift marks the box as a gift, whose temporary keeper is the keeper of the inviter's box. Join
+	// then fills in Keeper and KeeperKey, and KeeperName names the recipient of the gift.
 	Gift bool `cbor:"10,keyasint,omitempty"`
 }
 
@@ -80,52 +90,57 @@ func (a Application) validate() error {
 	return nil
 }
 
-// Welcome is what a box gets that was let in.
+// Welcome is the data that a box receives when it is admitted.
 type Welcome struct {
 	Circle     ident.CircleID
 	CircleName string
-	Roster     []roster.Change // the whole chain; Join has verified it
-	ReplicaID  ident.ReplicaID // of the circle shard, for the new box
+	Roster     []roster.Change // the whole chain, verified by Join
+	ReplicaID  ident.ReplicaID // the new box's replica ID in the circle shard
 	Addrs      map[ident.BoxID][]netip.AddrPort
-	Extra      []byte // opaque here, at most 1 MiB less the addresses
+	Extra      []byte // opaque here; at most 1 MiB minus the size of the addresses
 }
 
+// helloMessage is the joiner's first message.
 type helloMessage struct {
 	Version  int      `cbor:"1,keyasint"`
 	TicketID string   `cbor:"2,keyasint"`
 	Nonce    [16]byte `cbor:"3,keyasint"`
 }
 
+// challengeMessage is the inviter's answer to the hello. It proves that the inviter knows the
+// ticket's secret.
 type challengeMessage struct {
 	Nonce       [16]byte       `cbor:"1,keyasint"`
 	Proof       []byte         `cbor:"2,keyasint"`
 	Circle      ident.CircleID `cbor:"3,keyasint"`
-	CircleName  string         `cbor:"4,keyasint"` // of the circle
+	CircleName  string         `cbor:"4,keyasint"`
 	InviterName string         `cbor:"5,keyasint"` // name of the inviter's box
 	JoinerRev   uint64         `cbor:"6,keyasint,omitempty"`
 
-	Keeper    ident.AccountID   `cbor:"7,keyasint,omitempty"` // of the inviter's box; only for a gift
+	Keeper    ident.AccountID   `cbor:"7,keyasint,omitempty"` // keeper of the inviter's box; set only for a gift
 	KeeperKey ed25519.PublicKey `cbor:"8,keyasint,omitempty"`
 }
 
+// applicationMessage carries an Application, the signed admission and the joiner's proof.
 type applicationMessage struct {
 	Proof           []byte `cbor:"1,keyasint"`
 	Body            []byte `cbor:"2,keyasint"`           // wire encoding of Application
 	Admission       []byte `cbor:"3,keyasint"`           // roster.Encode of the admission, signed by the joiner
-	KeeperSignature []byte `cbor:"4,keyasint,omitempty"` // signature by the keeper's key; of an account of the circle
+	KeeperSignature []byte `cbor:"4,keyasint,omitempty"` // by the keeper's key; only for an existing account
 }
 
-// inviterReply is what the inviter sends: exactly one field is set.
+// inviterReply is a message from the inviter. Exactly one field is set.
 type inviterReply struct {
 	RefusalCode    RefusalCode       `cbor:"1,keyasint,omitempty"`
 	Challenge      *challengeMessage `cbor:"2,keyasint,omitempty"`
 	Waiting        bool              `cbor:"3,keyasint,omitempty"`
 	Welcome        *welcomeHeader    `cbor:"4,keyasint,omitempty"`
 	CircleInfo     *CircleInfo       `cbor:"5,keyasint,omitempty"`
-	ReleaseFollows bool              `cbor:"6,keyasint,omitempty"` // the stream now serves to hand one on; only to who wants it
+	ReleaseFollows bool              `cbor:"6,keyasint,omitempty"` // a release follows on the stream; only if the joiner accepts one
 }
 
-// welcomeHeader is followed by frames of encoded changes until Changes have come.
+// welcomeHeader starts a welcome. Frames of encoded roster changes follow it until NumChanges
+// changes have been sent.
 type welcomeHeader struct {
 	NumChanges int                      `cbor:"1,keyasint"`
 	ReplicaID  ident.ReplicaID          `cbor:"2,keyasint"`
@@ -133,20 +148,20 @@ type welcomeHeader struct {
 	Extra      []byte                   `cbor:"4,keyasint,omitempty"`
 }
 
-// deriveProofKey is what the inviter keeps of a secret: enough to check a proof, too
-// little to make the ticket again.
+// deriveProofKey derives the key that the inviter stores in place of a ticket's secret. The key is
+// enough to verify a proof, but not enough to reconstruct the ticket.
 func deriveProofKey(s ticket.Secret) [32]byte {
 	return sha256.Sum256(append([]byte("redhen pair key\x00"), s[:]...))
 }
 
-// transcript is what a proof is about.
+// transcript is the handshake data that a proof authenticates.
 type transcript struct {
 	Role         string      `cbor:"1,keyasint"`
 	Inviter      ident.BoxID `cbor:"2,keyasint"`
 	Joiner       ident.BoxID `cbor:"3,keyasint"`
 	JoinerNonce  [16]byte    `cbor:"4,keyasint"`
 	InviterNonce [16]byte    `cbor:"5,keyasint"`
-	Body         []byte      `cbor:"6,keyasint"` // all else that was said, encoded
+	Body         []byte      `cbor:"6,keyasint"` // the encoded remaining content of the messages
 }
 
 func (t transcript) mac(key [32]byte) []byte {
@@ -165,8 +180,8 @@ func (a applicationMessage) encodeWithoutProof() []byte {
 	return wire.MustMarshal(a)
 }
 
-// verificationWords returns the words that both sides show. They depend on the secret and
-// both boxes: someone else with a copied ticket shows others.
+// verificationWords returns the words that both sides display. They depend on the secret and on
+// both box IDs, so another box with a copy of the ticket displays different words.
 func verificationWords(key [32]byte, inviter, joiner ident.BoxID) []VerificationWord {
 	sum := transcript{Role: "words", Inviter: inviter, Joiner: joiner}.mac(key)
 	words := make([]VerificationWord, 4)
@@ -176,7 +191,7 @@ func verificationWords(key [32]byte, inviter, joiner ident.BoxID) []Verification
 	return words
 }
 
-// writeWelcome sends w in frames of bounded size, whatever the length of the chain.
+// writeWelcome sends w in frames of bounded size, however long the roster is.
 func writeWelcome(s p2p.Stream, w Welcome) error {
 	head := welcomeHeader{NumChanges: len(w.Roster), ReplicaID: w.ReplicaID, Extra: w.Extra, Addrs: map[ident.BoxID][][]byte{}}
 	for box, addrs := range w.Addrs {
@@ -202,7 +217,7 @@ func writeWelcome(s p2p.Stream, w Welcome) error {
 	return nil
 }
 
-// readWelcome reads what writeWelcome wrote; it verifies forms and limits only.
+// readWelcome reads what writeWelcome wrote. It checks only the encoding and the limits.
 func readWelcome(s p2p.Stream, head welcomeHeader) (Welcome, error) {
 	w := Welcome{ReplicaID: head.ReplicaID, Extra: head.Extra, Addrs: map[ident.BoxID][]netip.AddrPort{}}
 	if head.NumChanges < 0 || head.NumChanges > roster.MaxChanges || len(head.Addrs) > maxWelcomeBoxes {

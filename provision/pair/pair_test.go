@@ -33,7 +33,7 @@ func testKey(t testing.TB, seed byte) ident.Key {
 	return k
 }
 
-// testEnv is a circle whose roster every member sees at once.
+// testEnv simulates a circle in which every member sees roster changes immediately.
 type testEnv struct {
 	t           testing.TB
 	mu          sync.Mutex
@@ -42,12 +42,12 @@ type testEnv struct {
 	members     []*testMember
 	admitCalls  int
 	level       atomic.Uint64
-	clockOffset atomic.Int64 // the clock of all desks, in nanoseconds
-	admitErr    error        // what Admit answers, if not nil
+	clockOffset atomic.Int64 // offset of all inviters' clocks, in nanoseconds
+	admitErr    error        // if not nil, Admit returns this error
 	circleInfo  func(login string) CircleInfo
 }
 
-// testMember is a box with a desk.
+// testMember is a box of the circle that runs an Inviter.
 type testMember struct {
 	*p2ptest.Box
 	env      *testEnv
@@ -58,7 +58,7 @@ type testMember struct {
 	log      *bytes.Buffer
 }
 
-// newTestCircle begins the circle with a box on the spot.
+// newTestCircle creates a circle whose first box is at the given network location.
 func newTestCircle(t testing.TB, at *p2ptest.Machine) (*testEnv, *testMember) {
 	t.Helper()
 	w := &testEnv{t: t}
@@ -87,7 +87,7 @@ func (w *testEnv) currentRoster() *roster.State {
 	return w.state
 }
 
-// startMember runs a member's box with a desk, or runs it again.
+// startMember starts or restarts a member's box and its Inviter.
 func (w *testEnv) startMember(m *testMember) *testMember {
 	w.t.Helper()
 	if m.dirs[0] == "" {
@@ -114,7 +114,8 @@ func (w *testEnv) startMember(m *testMember) *testMember {
 	return m
 }
 
-// publishMembers tells all boxes of the members, as the appliance does after each change.
+// publishMembers sends the member list to all boxes, as the appliance does after each roster
+// change.
 func (w *testEnv) publishMembers() {
 	var members []p2p.Member
 	for _, b := range w.currentRoster().Members() {
@@ -151,7 +152,7 @@ func (w *testEnv) admit(_ context.Context, a Application, c roster.Change) (Welc
 	return Welcome{Roster: slices.Clone(w.chain), ReplicaID: 7, Extra: append([]byte("welcome "), a.Account...)}, nil
 }
 
-// testJoiner is a box outside the circle.
+// testJoiner is a box that is not yet in the circle.
 type testJoiner struct {
 	*p2ptest.Box
 	location            *p2ptest.Machine
@@ -191,7 +192,7 @@ type joinResult struct {
 	err     error
 }
 
-// joinAsync asks in the background.
+// joinAsync runs Join in the background and returns a channel for the result.
 func (j *testJoiner) joinAsync(ctx context.Context, t ticket.Ticket) chan joinResult {
 	out := make(chan joinResult, 1)
 	host := j.Host
@@ -217,7 +218,7 @@ func (j *testJoiner) lastProgress() JoinProgress {
 	return j.progress[len(j.progress)-1]
 }
 
-// applyWelcome does what the appliance does with a welcome.
+// applyWelcome configures the host from a welcome, as the appliance does.
 func (j *testJoiner) applyWelcome(t testing.TB, w *testEnv, r joinResult) {
 	t.Helper()
 	if r.err != nil {
@@ -243,7 +244,7 @@ func mustIssueTicket(t testing.TB, d *Inviter, opts TicketOptions) ticket.Ticket
 	if err != nil {
 		t.Fatal(err)
 	}
-	tk, err = ticket.Parse(tk.Link()) // as a phone carries it
+	tk, err = ticket.Parse(tk.Link()) // round-trip through the link, as when a phone scans it
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -264,9 +265,10 @@ func waitForPendingJoin(t testing.TB, m *testMember) PendingJoin {
 	return m.inviter.PendingJoins()[0]
 }
 
+// assertEchoWorks waits for a link from a to the box to, and checks that the box echoes a message.
 func assertEchoWorks(t testing.TB, a *p2ptest.Box, to ident.BoxID) {
 	t.Helper()
-	a.WaitFor(t, "a link", 2*time.Minute, func() bool { // also over real sockets
+	a.WaitFor(t, "a link", 2*time.Minute, func() bool { // the wait also works over real sockets
 		return slices.ContainsFunc(a.Links(), func(l p2p.Link) bool { return l.Box == to && l.State != p2p.LinkDown })
 	})
 	s, err := a.Open(t.Context(), to, echoProtocol)
@@ -282,7 +284,7 @@ func assertEchoWorks(t testing.TB, a *p2ptest.Box, to ident.BoxID) {
 	}
 }
 
-// runOnSimulatedNet runs a test on a simulated internet.
+// runOnSimulatedNet runs fn in a synctest bubble with a simulated internet.
 func runOnSimulatedNet(t *testing.T, fn func(t *testing.T, n *p2ptest.Network)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) { fn(t, p2ptest.New(p2ptest.Config{Latency: 20 * time.Millisecond})) })
@@ -306,7 +308,7 @@ func TestJoin_SucceedsAfterApproval(t *testing.T) {
 		if w.currentRoster().IsActive(j.Self()) {
 			t.Error("in before a person said yes")
 		}
-		time.Sleep(9 * time.Minute) // a person takes time
+		time.Sleep(9 * time.Minute) // a user may be slow to approve
 		if err := m.inviter.Approve(t.Context(), p.Box); err != nil {
 			t.Fatal(err)
 		}
@@ -324,8 +326,8 @@ func TestJoin_SucceedsAfterApproval(t *testing.T) {
 	})
 }
 
-// Two homes behind the NATs that most homes have: the third box, which is public,
-// relays the pairing, and the homes end up with a direct link.
+// TestJoin_ThroughRelay checks pairing between two homes behind typical NATs. A third box with a
+// public address relays the pairing, and the two homes then establish a direct link.
 func TestJoin_ThroughRelay(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, public := newTestCircle(t, n.AddMachine())
@@ -354,7 +356,7 @@ func TestJoin_ThroughRelay(t *testing.T) {
 		assertEchoWorks(t, j.Box, public.Self())
 		assertEchoWorks(t, home.Box, j.Self())
 		j.WaitFor(t, "a direct link", 30*time.Second, func() bool { return j.LinkStateTo(home.Box) == p2p.LinkDirect })
-		time.Sleep(ScreenTicketTTL + time.Minute) // the door is shut: links among members stay
+		time.Sleep(ScreenTicketTTL + time.Minute) // the join window has closed, but links between members stay up
 		assertEchoWorks(t, home.Box, j.Self())
 	})
 }
@@ -387,7 +389,7 @@ func TestJoin_SurvivesRestartOfEitherSide(t *testing.T) {
 		done = j.joinAsync(ctx, tk)
 		p := waitForPendingJoin(t, m)
 
-		// The joiner loses its power in the moment of approval.
+		// The joiner loses power at the moment of approval.
 		j.Stop()
 		cancel()
 		<-done
@@ -405,7 +407,8 @@ func TestJoin_SurvivesRestartOfEitherSide(t *testing.T) {
 	})
 }
 
-// A box whose welcome was lost gets it again with the same ticket, unasked.
+// TestJoin_ResendsLostWelcome checks that a box whose welcome was lost receives it again with the
+// same ticket, without a second approval.
 func TestJoin_ResendsLostWelcome(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, m := newTestCircle(t, n.AddMachine())
@@ -423,7 +426,7 @@ func TestJoin_ResendsLostWelcome(t *testing.T) {
 		cancel()
 		<-done
 		router.SetUnplugged(false)
-		time.Sleep(time.Hour) // the ticket is old and used; the box is a member
+		time.Sleep(time.Hour) // the ticket is expired and used, and the box is a member
 		j.applyWelcome(t, w, <-j.joinAsync(t.Context(), tk))
 		if w.admitCalls != 2 || w.currentRoster().Len() != 2 {
 			t.Errorf("%d calls, %d changes; want 2 and 2", w.admitCalls, w.currentRoster().Len())
@@ -441,7 +444,8 @@ func TestJoin_AutoApproveSkipsApproval(t *testing.T) {
 	})
 }
 
-// A circle shard that is apart admits nobody: the joiner goes on waiting.
+// TestApprove_CanBeRetriedAfterError checks that the joiner keeps waiting if the admission fails,
+// as it does when the circle shard is partitioned.
 func TestApprove_CanBeRetriedAfterError(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, m := newTestCircle(t, n.AddMachine())
@@ -463,7 +467,7 @@ func TestApprove_CanBeRetriedAfterError(t *testing.T) {
 	})
 }
 
-// Three boxes on one machine, over the machine's own TCP and UDP.
+// TestJoin_OverLoopbackSockets pairs three boxes on one machine over real TCP and UDP sockets.
 func TestJoin_OverLoopbackSockets(t *testing.T) {
 	loopback := netip.MustParseAddr("127.0.0.1")
 	hosts := make([]*p2p.Host, 3)
@@ -497,6 +501,6 @@ func TestJoin_OverLoopbackSockets(t *testing.T) {
 		boxes = append(boxes, j.Box)
 	}
 	assertEchoWorks(t, boxes[0], boxes[1].Self())
-	assertEchoWorks(t, boxes[1], boxes[2].Self()) // which met through the first
+	assertEchoWorks(t, boxes[1], boxes[2].Self()) // these two found each other through the first box
 	assertEchoWorks(t, boxes[0], boxes[2].Self())
 }

@@ -7,18 +7,18 @@ import (
 	"redhen/provision/p2p"
 )
 
-// TicketPreview is where a ticket leads.
+// TicketPreview describes the circle that a ticket invites to.
 type TicketPreview struct {
-	CircleName  string // its name
-	InviterName string // the name of the inviter's box
+	CircleName  string
+	InviterName string // name of the inviter's box
 	CircleInfo  CircleInfo
 }
 
-// PreviewTicket asks the inviter where the ticket leads, each way once. It says nothing of this box but
-// its key, nobody is asked anything, and the ticket stays as good as it was. A ticket that is
-// good no more is a *Refusal.
+// PreviewTicket asks the inviter which circle the ticket invites to, and tries each route once. It
+// reveals nothing about this box except its key. No user is prompted, and the ticket stays valid.
+// If the ticket is not valid any more, the error is a *RefusalError.
 func PreviewTicket(ctx context.Context, j Joiner) (TicketPreview, error) {
-	j.Application = Application{} // nobody's account is asked about
+	j.Application = Application{} // do not ask about any account
 	targets := j.dialTargets()
 	defer func() {
 		for _, t := range targets {
@@ -52,7 +52,7 @@ func (j *Joiner) fetchPreview(ctx context.Context, target p2p.PairingTarget) (Ti
 	return TicketPreview{CircleName: c.CircleName, InviterName: c.InviterName, CircleInfo: g}, err
 }
 
-// openStream opens a stream to the inviter.
+// openStream connects to the inviter and opens a stream of the pairing protocol.
 func (j *Joiner) openStream(ctx context.Context, target p2p.PairingTarget) (p2p.Stream, error) {
 	dialCtx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()

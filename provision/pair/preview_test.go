@@ -7,8 +7,8 @@ import (
 	"redhen/provision/p2p/p2ptest"
 )
 
-// TestPreviewTicket_HasNoSideEffects: a box that is about to join learns where the ticket
-// leads; nobody is asked, and the ticket is as good as before.
+// TestPreviewTicket_HasNoSideEffects checks that a box can learn which circle a ticket invites to
+// before it joins. No user is prompted, and the ticket stays valid.
 func TestPreviewTicket_HasNoSideEffects(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, m := newTestCircleWithAccounts(t, n.AddMachine())

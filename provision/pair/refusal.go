@@ -6,40 +6,41 @@ import (
 	"redhen/provision/roster"
 )
 
-// RefusalCode says why a box was not let in. Its numbers are sent and never change.
+// RefusalCode says why a box was not admitted. The values are part of the protocol and must never
+// change.
 type RefusalCode uint8
 
 const (
-	CodeMalformed         RefusalCode = 1  // what came makes no sense
-	CodeTicketUnknown     RefusalCode = 2  // the inviter never made this ticket, or has forgotten it
-	CodeTicketExpired     RefusalCode = 3  // too late
-	CodeTicketUsed        RefusalCode = 4  // another box came with it
-	CodeTicketRevoked     RefusalCode = 5  // taken back
-	CodeTicketLocked      RefusalCode = 6  // too many wrong proofs
-	CodeWrongCircle       RefusalCode = 7  // made for a circle that the inviter is no longer in
-	CodeAlreadyInCircle   RefusalCode = 8  // the box is in a circle already
-	CodeRejected          RefusalCode = 9  // the inviter said no
-	CodeWrongProof        RefusalCode = 10 // not the secret
-	CodeNameTaken         RefusalCode = 11 // the box, house or account must be called differently
+	CodeMalformed         RefusalCode = 1 // a message is malformed
+	CodeTicketUnknown     RefusalCode = 2 // the inviter never issued the ticket, or has deleted it
+	CodeTicketExpired     RefusalCode = 3
+	CodeTicketUsed        RefusalCode = 4 // another box has used the ticket
+	CodeTicketRevoked     RefusalCode = 5
+	CodeTicketLocked      RefusalCode = 6  // there were too many wrong proofs
+	CodeWrongCircle       RefusalCode = 7  // the inviter has left the circle that the ticket is for
+	CodeAlreadyInCircle   RefusalCode = 8  // the joiner is already in a circle
+	CodeRejected          RefusalCode = 9  // the inviting user declined
+	CodeWrongProof        RefusalCode = 10 // the proof does not match the ticket's secret
+	CodeNameTaken         RefusalCode = 11 // the box, house or account needs another name
 	CodeInvalidName       RefusalCode = 12
 	CodeCircleFull        RefusalCode = 13
-	CodeBoxStolen         RefusalCode = 14 // marked as stolen
-	CodeInviterBusy       RefusalCode = 15 // too many at once
-	CodeKeeperKeyMismatch RefusalCode = 16 // the keeper and the key do not belong together
-	CodeBoxTooOld         RefusalCode = 17 // it does not read what the circle keeps; a box of level 1 tells that as Garbage
+	CodeBoxStolen         RefusalCode = 14 // the box is marked as stolen
+	CodeInviterBusy       RefusalCode = 15 // too many boxes are joining at once
+	CodeKeeperKeyMismatch RefusalCode = 16 // the key does not belong to the keeper's account
+	CodeBoxTooOld         RefusalCode = 17 // the box cannot read the circle's formats; a level 1 box reports this as CodeMalformed
 )
 
-// RefusalError is an error that a person can read. What it says is final for this
-// ticket and application. Nothing was changed on either side, but that a wrong proof
-// is counted.
+// RefusalError reports why a box was not admitted, in a form that a user can read. The refusal is
+// final for this ticket and application. Nothing was changed on either side, except that the
+// inviter counts wrong proofs.
 type RefusalError struct {
 	Code RefusalCode
 }
 
-// Error returns the sentence.
+// Error returns the same text as UserMessage.
 func (r *RefusalError) Error() string { return r.UserMessage() }
 
-// UserMessage says to a person what happened and the one thing to do.
+// UserMessage tells a user what happened and what to do next.
 func (r *RefusalError) UserMessage() string {
 	switch r.Code {
 	case CodeTicketUnknown:
@@ -78,13 +79,14 @@ func (r *RefusalError) UserMessage() string {
 	return "The two boxes did not understand each other. Nothing was changed. Bring both up to date and try again."
 }
 
-// asRefusal returns the refusal in err, nil when it is another error.
+// asRefusal returns the *RefusalError in err's chain, or nil if there is none.
 func asRefusal(err error) *RefusalError {
 	r, _ := errors.AsType[*RefusalError](err)
 	return r
 }
 
-// refusalFromRosterError translates what the roster says about an admission.
+// refusalFromRosterError converts the error with which the roster rejected an admission into a
+// refusal.
 func refusalFromRosterError(err error) *RefusalError {
 	for _, m := range []struct {
 		err  error

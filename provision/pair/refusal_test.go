@@ -21,7 +21,8 @@ import (
 	"redhen/provision/wire"
 )
 
-// assertJoinRefused joins and wants the code, once in the inviter's log when it is its refusal.
+// assertJoinRefused tries to join and checks that the attempt is refused with the code want. It
+// also checks that the inviter logged the refusal exactly once.
 func assertJoinRefused(t *testing.T, m *testMember, j *testJoiner, tk ticket.Ticket, want RefusalCode) {
 	t.Helper()
 	m.log.Reset()
@@ -40,7 +41,7 @@ func assertJoinRefused(t *testing.T, m *testMember, j *testJoiner, tk ticket.Tic
 func TestJoin_ReportsRefusalCodes(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, m := newTestCircle(t, n.AddMachine())
-		open := mustIssueTicket(t, m.inviter, TicketOptions{TTL: GiftTicketTTL}) // keeps the door open
+		open := mustIssueTicket(t, m.inviter, TicketOptions{TTL: GiftTicketTTL}) // keeps the join window open
 		j := newTestJoiner(t, n.AddMachine(), 2, "Mill")
 
 		unknown, err := ticket.New(m.Self(), ticket.NewSecret(), m.Addrs(), nil)
@@ -68,7 +69,7 @@ func TestJoin_ReportsRefusalCodes(t *testing.T) {
 			t.Errorf("rejected: got %v", r)
 		}
 
-		j.app.BoxName = "OAK" // the founder's is called oak
+		j.app.BoxName = "OAK" // the founder's box is named oak
 		assertJoinRefused(t, m, j, open, CodeNameTaken)
 		j.app.BoxName = "Mill"
 
@@ -117,7 +118,7 @@ func TestTicket_LocksAfterFiveWrongProofs(t *testing.T) {
 			if i >= maxWrongProofs {
 				want = CodeTicketLocked
 			}
-			if i == 3 { // the count survives a restart
+			if i == 3 { // the count must survive a restart
 				m.Stop()
 				time.Sleep(time.Second)
 				w.startMember(m)
@@ -129,14 +130,14 @@ func TestTicket_LocksAfterFiveWrongProofs(t *testing.T) {
 				t.Errorf("guess %d: code %d, want %d", i, got, want)
 			}
 		}
-		assertJoinRefused(t, m, j, tk, CodeTicketLocked) // also for who knows the secret
+		assertJoinRefused(t, m, j, tk, CodeTicketLocked) // even a box that knows the secret is refused
 		if w.admitCalls != 0 {
 			t.Error("let in")
 		}
 	})
 }
 
-// sendWrongProof runs the protocol by hand with a wrong proof and returns the refusal.
+// sendWrongProof runs the protocol manually with a wrong proof and returns the refusal code.
 func sendWrongProof(t *testing.T, j *testJoiner, m *testMember, tk ticket.Ticket) RefusalCode {
 	t.Helper()
 	s, err := j.Open(t.Context(), m.Self(), Protocol)
@@ -199,7 +200,8 @@ func encodeFrame(v any) []byte {
 	return b.Bytes()
 }
 
-// An application must be what its signed change says, by the box that sends it.
+// TestApplication_MustMatchSignedChange checks that an application must match its signed roster
+// change, and that the sending box must have signed the change.
 func TestApplication_MustMatchSignedChange(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, m := newTestCircle(t, n.AddMachine())
@@ -238,7 +240,8 @@ func TestApplication_MustMatchSignedChange(t *testing.T) {
 	})
 }
 
-// A copied ticket shows in the words, and at most one box gets in with it.
+// TestCopiedTicket_ShowsDifferentWords checks that two boxes with copies of one ticket display
+// different verification words, and that at most one of them is admitted.
 func TestCopiedTicket_ShowsDifferentWords(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		_, m := newTestCircle(t, n.AddMachine())
@@ -262,7 +265,8 @@ func TestCopiedTicket_ShowsDifferentWords(t *testing.T) {
 	})
 }
 
-// A box that says it is the inviter but does not know the secret is not told who joins.
+// TestJoin_AuthenticatesInviterFirst checks that a joiner reveals nothing about itself to a box
+// that poses as the inviter but does not know the secret.
 func TestJoin_AuthenticatesInviterFirst(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		impostor := newTestJoiner(t, n.AddMachine(), 1, "oak")
@@ -285,7 +289,8 @@ func TestJoin_AuthenticatesInviterFirst(t *testing.T) {
 	})
 }
 
-// Outside of pairing a stranger finds nothing open, also while a ticket is out.
+// TestTicket_GrantsNoOtherProtocol checks that a non-member can use no protocol other than pairing,
+// even while a ticket is open.
 func TestTicket_GrantsNoOtherProtocol(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		_, m := newTestCircle(t, n.AddMachine())

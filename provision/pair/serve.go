@@ -12,7 +12,7 @@ import (
 	"redhen/provision/wire"
 )
 
-// handleStream talks to one joiner, and logs a refusal once.
+// handleStream handles the stream of one joiner. It logs a refusal exactly once.
 func (d *Inviter) handleStream(ctx context.Context, from ident.BoxID, s p2p.Stream) {
 	d.mu.Lock()
 	d.activeStreams++
@@ -37,9 +37,10 @@ func (d *Inviter) handleStream(ctx context.Context, from ident.BoxID, s p2p.Stre
 		return
 	}
 	s.CloseWrite()
-	s.Read(make([]byte, 1)) // until the joiner has taken it and closed
+	s.Read(make([]byte, 1)) // wait until the joiner has read the reply and closed the stream
 }
 
+// runProtocol runs the inviter's side of the protocol, from the hello to the welcome.
 func (d *Inviter) runProtocol(ctx context.Context, from ident.BoxID, s p2p.Stream) error {
 	s.SetDeadline(time.Now().Add(messageTimeout))
 	var h helloMessage
@@ -66,12 +67,13 @@ func (d *Inviter) runProtocol(ctx context.Context, from ident.BoxID, s p2p.Strea
 	d.recordOutdatedBox(v, nil)
 	err = d.admitAndWelcome(ctx, v, t.AutoApprove || wasAdmitted(state, t, from), s)
 	if r := asRefusal(err); r != nil && r.Code == CodeBoxTooOld {
-		return errRetryJoin // the level rose meanwhile
+		return errRetryJoin // the circle's format level rose in the meantime
 	}
 	return err
 }
 
-// admitAndWelcome welcomes a joiner, at once or after a person's yes.
+// admitAndWelcome admits a joiner and sends its welcome, either immediately or after a user's
+// approval.
 func (d *Inviter) admitAndWelcome(ctx context.Context, v *joinRequest, skipApproval bool, s p2p.Stream) error {
 	if skipApproval {
 		w, err := d.admit(ctx, v)
@@ -83,8 +85,8 @@ func (d *Inviter) admitAndWelcome(ctx context.Context, v *joinRequest, skipAppro
 	return d.awaitDecision(ctx, v, s)
 }
 
-// awaitDecision has the joiner wait for a decision. A joiner that goes away is forgotten;
-// it comes again by itself.
+// awaitDecision makes the joiner wait for a user's decision. If the joiner disconnects, its request
+// is dropped; the joiner retries by itself.
 func (d *Inviter) awaitDecision(ctx context.Context, v *joinRequest, s p2p.Stream) error {
 	if err := wire.Write(s, inviterReply{Waiting: true}); err != nil {
 		return err
@@ -99,13 +101,13 @@ func (d *Inviter) awaitDecision(ctx context.Context, v *joinRequest, s p2p.Strea
 	d.notifyChanged()
 	defer d.notifyChanged()
 	disconnected := make(chan struct{})
-	go func() { // ends with the stream
+	go func() { // exits when the stream ends
 		s.Read(make([]byte, 1))
 		close(disconnected)
 	}()
 	select {
 	case outcome := <-v.decisionCh:
-		s.SetReadDeadline(time.Now()) // one reader at a time
+		s.SetReadDeadline(time.Now()) // stop the goroutine: the stream allows one reader at a time
 		<-disconnected
 		if outcome.refusal != nil {
 			return outcome.refusal
@@ -124,7 +126,8 @@ func (d *Inviter) awaitDecision(ctx context.Context, v *joinRequest, s p2p.Strea
 	return fmt.Errorf("joiner %s went away", v.Box.Short())
 }
 
-// sendWelcome sends the welcome, with addresses that this box knows where the caller gave none.
+// sendWelcome sends the welcome. For each member that has no addresses in w, it adds the addresses
+// that this box knows.
 func (d *Inviter) sendWelcome(s p2p.Stream, w Welcome) error {
 	s.SetDeadline(time.Now().Add(5 * messageTimeout))
 	addrs := maps.Clone(w.Addrs)

@@ -11,12 +11,17 @@ import (
 	"redhen/provision/wire"
 )
 
-// A ticket also opens other talks than that of one fresh box, such as that of a whole circle. They begin
-// alike, with hello, challenge and question; then the stream is the callers' own.
+// A ticket can authenticate other protocols than the joining of one new box, such as a circle
+// merge. These protocols begin with the same handshake: hello, challenge and info request. After
+// the handshake, the stream belongs to the calling code.
 
-// OpenTicketStream opens a stream of a protocol to the inviter, who answers with Hear, and has both prove that they know the
-// ticket's secret. Of the Joiner it needs Host and Ticket. The words are those that the inviter shows. A
-// ticket that is good no more is a *Refusal. The way to the inviter stays open until DisconnectInviter.
+// OpenTicketStream opens a stream of the given protocol to the inviter, which answers with
+// [Inviter.AcceptTicketStream]. Both sides prove that they know the ticket's secret. Only the Host
+// and Ticket fields of j are needed.
+//
+// The returned verification words are the ones that the inviter displays. If the ticket is not
+// valid any more, the error is a *RefusalError. The connection to the inviter stays open until
+// [DisconnectInviter] is called.
 func OpenTicketStream(ctx context.Context, j Joiner, protocol string) (p2p.Stream, []VerificationWord, error) {
 	if err := DialInviter(ctx, j); err != nil {
 		return nil, nil, err
@@ -39,35 +44,40 @@ func OpenTicketStream(ctx context.Context, j Joiner, protocol string) (p2p.Strea
 	return s, verificationWords(key, j.Ticket.Inviter, j.Host.Self()), nil
 }
 
-// DialInviter connects to the inviter by the ways of the ticket, until DisconnectInviter.
+// DialInviter connects to the inviter through the addresses and the relay in the ticket. The
+// connection stays open until [DisconnectInviter] is called.
 func DialInviter(ctx context.Context, j Joiner) error {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	return j.Host.ConnectPartner(ctx, j.dialTargets()[0])
 }
 
-// DisconnectInviter ends what Call or Dial began.
+// DisconnectInviter closes the connection that [OpenTicketStream] or [DialInviter] opened.
 func DisconnectInviter(j Joiner) { j.Host.DisconnectPartner(j.dialTargets()[0]) }
 
-// AuthenticatedBox is a box that has proved to know the secret of a ticket.
+// AuthenticatedBox is a box that has proved that it knows the secret of a ticket.
 type AuthenticatedBox struct {
 	Box               ident.BoxID
-	TicketID          string             // its ID
-	VerificationWords []VerificationWord // the caller shows the same
-	TicketReserved    bool               // a person has said yes to this box; see Promise
+	TicketID          string
+	VerificationWords []VerificationWord // the remote box displays the same words
+	TicketReserved    bool               // a user has approved this box; see ReserveTicket
 }
 
-// AcceptTicketStream answers a Call. The caller is told of a *Refusal, unless it talks nonsense.
+// AcceptTicketStream performs the inviter's side of the [OpenTicketStream] handshake. It sends a
+// *RefusalError to the remote box as well as returning it, unless the remote box sent a malformed
+// message.
 func (d *Inviter) AcceptTicketStream(from ident.BoxID, s p2p.Stream) (AuthenticatedBox, error) {
 	s.SetDeadline(time.Now().Add(messageTimeout))
 	c, err := d.authenticateRemote(from, s)
 	if r := asRefusal(err); r != nil && r.Code != CodeMalformed && wire.Write(s, inviterReply{RefusalCode: r.Code}) == nil {
 		s.CloseWrite()
-		s.Read(make([]byte, 1)) // until the caller has taken it
+		s.Read(make([]byte, 1)) // wait until the remote box has read the refusal
 	}
 	return c, err
 }
 
+// authenticateRemote runs the handshake and returns the box once it has proved that it knows the
+// secret.
 func (d *Inviter) authenticateRemote(from ident.BoxID, s p2p.Stream) (AuthenticatedBox, error) {
 	var h helloMessage
 	if err := wire.Read(s, maxHelloSize, &h); err != nil || h.Version != protocolVersion {
@@ -105,19 +115,23 @@ func (d *Inviter) authenticateRemote(from ident.BoxID, s p2p.Stream) (Authentica
 	return AuthenticatedBox{from, t.ID, verificationWords(t.ProofKey, self, from), t.Reserved}, wire.Write(s, inviterReply{CircleInfo: &CircleInfo{}})
 }
 
-// ReserveTicket keeps an open ticket for the caller alone, for GiftTicketTTL from now on: a person has said yes, and
-// the caller's friends may take days to. It can still be taken back. Only for a circle of level 2.
+// ReserveTicket reserves an open ticket for the box c alone, and makes the ticket valid for
+// GiftTicketTTL from the current time. It is called when a user has approved the box, because the
+// keepers in that box's circle may need days to agree too. The ticket can still be revoked. The
+// circle must be at format level 2 or higher.
 func (d *Inviter) ReserveTicket(c AuthenticatedBox) error {
 	return d.updateTicket(c, func(s *ticketRecord, now time.Time) {
 		s.Reserved, s.ExpiresAt = true, now.Add(GiftTicketTTL).UnixMilli()
 	})
 }
 
-// MarkTicketUsed notes that the caller has used its ticket up.
+// MarkTicketUsed records that the box c has used its ticket.
 func (d *Inviter) MarkTicketUsed(c AuthenticatedBox) error {
 	return d.updateTicket(c, func(s *ticketRecord, now time.Time) { s.State, s.EndedAt = TicketUsed, now.UnixMilli() })
 }
 
+// updateTicket binds the ticket of c to that box, applies change to the ticket and saves it. It
+// refuses all joiners that are waiting with the ticket.
 func (d *Inviter) updateTicket(c AuthenticatedBox, change func(*ticketRecord, time.Time)) error {
 	defer d.notifyChanged()
 	d.mu.Lock()

@@ -20,40 +20,41 @@ import (
 const (
 	maxTickets        = 256
 	maxTicketFileSize = 256 << 10
-	maxWrongProofs    = 5                   // wrong proofs until a ticket is burnt
-	joinWindowGrace   = 10 * time.Minute    // the door stays open so long after a ticket's end, to say why
-	ticketRetention   = 60 * 24 * time.Hour // ended tickets, to say why
+	maxWrongProofs    = 5                   // a ticket is locked at this many wrong proofs
+	joinWindowGrace   = 10 * time.Minute    // after a ticket ends, joiners can connect this long to learn why
+	ticketRetention   = 60 * 24 * time.Hour // ended tickets are stored this long to explain refusals
 )
 
-// TicketState says what became of a ticket. Its numbers are stored and never change.
+// TicketState is the state of an issued ticket. The values are stored on disk and must never
+// change.
 type TicketState uint8
 
 const (
-	TicketOpen    TicketState = 0 // may be used, unless it has expired
+	TicketOpen    TicketState = 0 // usable, unless the ticket has expired
 	TicketUsed    TicketState = 1
 	TicketRevoked TicketState = 2
 	TicketLocked  TicketState = 3
 )
 
-// IssuedTicket is a ticket that this box made. Its times are by the clock of this machine.
+// IssuedTicket describes a ticket that this box issued. Its times refer to this machine's clock.
 type IssuedTicket struct {
 	ID            string
 	IssuedAt      time.Time
 	ExpiresAt     time.Time
 	State         TicketState
-	Box           ident.BoxID  // that used it; while Open, that the circle was asked to let in
-	WrongProofs   int          // wrong proofs so far
-	AutoApprove   bool         // nobody is asked
-	GiftRecipient string       // whom the box is for, empty: no gift
-	OutdatedBox   *OutdatedBox // that came with it lately, since this box started; nil: none. Not to be changed.
+	Box           ident.BoxID // the box that used it; while TicketOpen, the box proposed for admission
+	WrongProofs   int
+	AutoApprove   bool         // no user is asked for approval
+	GiftRecipient string       // empty if the ticket is not for a gift
+	OutdatedBox   *OutdatedBox // recent outdated joiner since this box started, or nil; read-only
 }
 
-// ticketRecord is a ticket as the Desk keeps it: without the secret.
+// ticketRecord is a ticket as the Inviter stores it, without the secret.
 type ticketRecord struct {
 	ID          string         `cbor:"1,keyasint"`
-	ProofKey    [32]byte       `cbor:"2,keyasint"` // deriveProofKey
+	ProofKey    [32]byte       `cbor:"2,keyasint"` // from deriveProofKey
 	Circle      ident.CircleID `cbor:"3,keyasint"`
-	IssuedAt    int64          `cbor:"4,keyasint"` // times in milliseconds since 1970
+	IssuedAt    int64          `cbor:"4,keyasint"` // this and the next two are Unix milliseconds
 	ExpiresAt   int64          `cbor:"5,keyasint"`
 	EndedAt     int64          `cbor:"6,keyasint,omitempty"`
 	State       TicketState    `cbor:"7,keyasint,omitempty"`
@@ -61,16 +62,17 @@ type ticketRecord struct {
 	WrongProofs int            `cbor:"9,keyasint,omitempty"`
 	AutoApprove bool           `cbor:"10,keyasint,omitempty"`
 
-	DisclosedAccounts []ident.AccountID `cbor:"11,keyasint,omitempty"` // whose sealed key its holder has seen
+	DisclosedAccounts []ident.AccountID `cbor:"11,keyasint,omitempty"` // accounts whose sealed key this ticket has revealed
 
 	GiftRecipient string `cbor:"12,keyasint,omitempty"`
 
-	Reserved bool `cbor:"13,keyasint,omitempty"` // to Box; from level 2 on
+	Reserved bool `cbor:"13,keyasint,omitempty"` // only Box may use the ticket; needs format level 2
 
-	issuedThisRun bool // made since the start
+	issuedThisRun bool // issued since this process started
 }
 
-// shiftedBy returns the ticket with dates that are so many milliseconds later.
+// shiftedBy returns a copy of the ticket whose timestamps are later by the given number of
+// milliseconds.
 func (s ticketRecord) shiftedBy(millis int64) ticketRecord {
 	s.IssuedAt, s.ExpiresAt = s.IssuedAt+millis, s.ExpiresAt+millis
 	if s.State != TicketOpen {
@@ -79,7 +81,8 @@ func (s ticketRecord) shiftedBy(millis int64) ticketRecord {
 	return s
 }
 
-// validUntil is when the ticket stopped, or will stop, being good.
+// validUntil returns the time, in Unix milliseconds, at which the ticket became or will become
+// invalid.
 func (s ticketRecord) validUntil() int64 {
 	if s.State != TicketOpen {
 		return s.EndedAt
@@ -91,13 +94,14 @@ func (s ticketRecord) toIssuedTicket(o *OutdatedBox) IssuedTicket {
 	return IssuedTicket{s.ID, time.UnixMilli(s.IssuedAt), time.UnixMilli(s.ExpiresAt), s.State, s.Box, s.WrongProofs, s.AutoApprove, s.GiftRecipient, o}
 }
 
-// ticketStore keeps tickets in memory and in one file. The Desk's lock guards it.
+// ticketStore holds the tickets in memory and in one file. Inviter.mu guards it.
 type ticketStore struct {
-	path    string // "" = memory only
+	path    string // "" keeps the tickets in memory only
 	tickets map[string]ticketRecord
 }
 
-// openTicketStore reads the tickets. Those that cannot be read are unknown from now on: people invite again.
+// openTicketStore loads the tickets from dir. If the file is unreadable, the store starts empty,
+// and users have to issue new tickets.
 func openTicketStore(dir string, log *slog.Logger) *ticketStore {
 	b := &ticketStore{tickets: map[string]ticketRecord{}}
 	if dir == "" {
@@ -122,13 +126,13 @@ func openTicketStore(dir string, log *slog.Logger) *ticketStore {
 	return b
 }
 
-// put keeps s on disk, or changes nothing.
+// put stores s durably and prunes old tickets. If it fails, nothing is changed.
 func (b *ticketStore) put(s ticketRecord, now time.Time) error {
 	next := maps.Clone(b.tickets)
 	next[s.ID] = s
 	full := len(next) > maxTickets
 	maps.DeleteFunc(next, func(_ string, s ticketRecord) bool {
-		unusedGift := s.GiftRecipient != "" && s.State == TicketOpen // it may be in the post, and the clock wrong
+		unusedGift := s.GiftRecipient != "" && s.State == TicketOpen // the gift may be in the mail, and the clock may be wrong
 		return now.Sub(time.UnixMilli(s.validUntil())) > ticketRetention && (full || !unusedGift)
 	})
 	if len(next) > maxTickets {
@@ -137,7 +141,8 @@ func (b *ticketStore) put(s ticketRecord, now time.Time) error {
 	return b.replaceAll(next)
 }
 
-// shiftTimestamps moves the dates of the fresh tickets, in memory also when the disk takes nothing.
+// shiftTimestamps shifts the timestamps of the tickets that this process issued. The change takes
+// effect in memory even if the write to disk fails.
 func (b *ticketStore) shiftTimestamps(millis int64) error {
 	changed := false
 	for id, s := range b.tickets {
@@ -151,7 +156,7 @@ func (b *ticketStore) shiftTimestamps(millis int64) error {
 	return b.replaceAll(b.tickets)
 }
 
-// replaceAll replaces all tickets, on disk first.
+// replaceAll replaces all tickets, first on disk and then in memory.
 func (b *ticketStore) replaceAll(next map[string]ticketRecord) error {
 	if b.path != "" {
 		if err := atomicfile.WriteWithBackup(b.path, wire.MustMarshal(sortedTickets(next))); err != nil {
@@ -162,14 +167,15 @@ func (b *ticketStore) replaceAll(next map[string]ticketRecord) error {
 	return nil
 }
 
-// sortedTickets returns the tickets, the oldest first.
+// sortedTickets returns the tickets, oldest first.
 func sortedTickets(m map[string]ticketRecord) []ticketRecord {
 	return slices.SortedFunc(maps.Values(m), func(a, b ticketRecord) int {
 		return cmp.Or(cmp.Compare(a.IssuedAt, b.IssuedAt), cmp.Compare(a.ID, b.ID))
 	})
 }
 
-// findUsable returns a ticket that from may use in the circle.
+// findUsable returns the ticket with the given ID. It also returns a refusal unless the box from
+// may use the ticket to join the circle.
 func (b *ticketStore) findUsable(id string, from ident.BoxID, circle ident.CircleID, now time.Time) (ticketRecord, *RefusalError) {
 	s, ok := b.tickets[id]
 	switch {
@@ -178,7 +184,7 @@ func (b *ticketStore) findUsable(id string, from ident.BoxID, circle ident.Circl
 	case s.Circle != circle:
 		return s, &RefusalError{CodeWrongCircle}
 	case s.State == TicketUsed && s.Box == from:
-		return s, nil // it was let in and comes for the welcome
+		return s, nil // the box was admitted and is fetching its welcome again
 	case s.State == TicketUsed, s.Reserved && s.Box != from:
 		return s, &RefusalError{CodeTicketUsed}
 	case s.State == TicketRevoked:
@@ -191,12 +197,13 @@ func (b *ticketStore) findUsable(id string, from ident.BoxID, circle ident.Circl
 	return s, nil
 }
 
-// joinWindowEnd returns until when strangers must be let in: to use a ticket, to fetch a
-// welcome again, or to hear why not.
+// joinWindowEnd returns the end of the join window, the period in which boxes that are not members
+// must be able to connect. They connect to use a ticket, to fetch a welcome again, or to learn why
+// they are refused.
 func (b *ticketStore) joinWindowEnd(now time.Time) time.Time {
 	var until int64
 	for _, s := range b.tickets {
-		if s.EndedAt <= now.Add(GiftTicketTTL).UnixMilli() { // else a clock was wrong, and it would stay open for years
+		if s.EndedAt <= now.Add(GiftTicketTTL).UnixMilli() { // otherwise a clock was wrong, and the window would stay open for years
 			until = max(until, s.validUntil())
 		}
 	}

@@ -12,7 +12,8 @@ import (
 	"redhen/provision/wire"
 )
 
-// verifyJoiner sends the challenge, guides who answers it, and checks the application.
+// verifyJoiner sends the challenge, sends the circle info to a joiner that answers it correctly,
+// and then reads and verifies the application.
 func (d *Inviter) verifyJoiner(state *roster.State, t ticketRecord, h helloMessage, from ident.BoxID, s p2p.Stream) (*joinRequest, error) {
 	self := d.cfg.Host.Self()
 	me, _ := state.Box(self)
@@ -54,7 +55,7 @@ func (d *Inviter) verifyJoiner(state *roster.State, t ticketRecord, h helloMessa
 	return v, err
 }
 
-// recordWrongProof counts a wrong proof, and burns the ticket at the fifth.
+// recordWrongProof counts a wrong proof against the ticket, and locks the ticket at the fifth.
 func (d *Inviter) recordWrongProof(id string) error {
 	defer d.notifyChanged()
 	d.mu.Lock()
@@ -76,15 +77,15 @@ func (d *Inviter) recordWrongProof(id string) error {
 	return &RefusalError{code}
 }
 
-// validateApplication checks that the signed change says what the application says, and that
-// the circle could take it.
+// validateApplication checks that the signed roster change matches the application, and that the
+// roster would accept the change.
 func (d *Inviter) validateApplication(state *roster.State, t ticketRecord, c challengeMessage, a applicationMessage, from ident.BoxID) (*joinRequest, error) {
 	var app Application
 	if err := wire.Unmarshal(a.Body, &app); err != nil || app.validate() != nil {
 		return nil, &RefusalError{CodeMalformed}
 	}
 	if app.Gift && (t.GiftRecipient == "" || app.Keeper != c.Keeper || !app.KeeperKey.Equal(c.KeeperKey)) {
-		return nil, &RefusalError{CodeMalformed} // the giver did not offer to keep it
+		return nil, &RefusalError{CodeMalformed} // the giver did not offer to be this box's keeper
 	}
 	change, err := roster.Decode(a.Admission)
 	if err != nil {
@@ -110,14 +111,14 @@ func (d *Inviter) validateApplication(state *roster.State, t ticketRecord, c cha
 	}, nil
 }
 
-// wasAdmitted reports whether the joiner was let in with this ticket and comes for its
-// welcome. When this box was switched off before it could note that the circle had
-// agreed, the roster tells.
+// wasAdmitted reports whether the joiner was already admitted with this ticket and only needs its
+// welcome. If this box lost power before it could record the admission in the ticket, the roster
+// gives the answer.
 func wasAdmitted(state *roster.State, t ticketRecord, from ident.BoxID) bool {
 	return t.Box == from && (t.State == TicketUsed || t.State == TicketOpen && state.IsActive(from))
 }
 
-// admitBody is the body that inviter and joiner sign.
+// admitBody returns the roster change body that the inviter and the joiner both sign.
 func (a Application) admitBody(c challengeMessage, inviter, joiner ident.BoxID) roster.AdmitBody {
 	return roster.AdmitBody{
 		Circle: c.Circle, Inviter: inviter, Box: joiner, Rev: c.JoinerRev, BoxName: a.BoxName,

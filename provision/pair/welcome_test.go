@@ -9,8 +9,9 @@ import (
 	"redhen/provision/p2p"
 )
 
-// TestWelcome_KeepsWorkingAddress: the inviter's box need not know of it, as behind a router that
-// was told to pass a port on.
+// TestWelcome_KeepsWorkingAddress checks that the joiner keeps the address through which it reached
+// the inviter. The inviter may not know that address, for example behind a router with manual port
+// forwarding.
 func TestWelcome_KeepsWorkingAddress(t *testing.T) {
 	lanAddr, publicAddr := netip.MustParseAddrPort("192.168.1.5:4717"), netip.MustParseAddrPort("8.1.1.15:900")
 	w := Welcome{Addrs: map[ident.BoxID][]netip.AddrPort{"oak": {lanAddr}}}

@@ -2,24 +2,25 @@ package pair
 
 import "strings"
 
-// VerificationWord is a word and its picture, for people to compare.
+// VerificationWord is a word with a matching emoji. Users compare the words on two boxes to verify
+// a pairing.
 type VerificationWord struct {
-	Emoji string // one emoji
-	Text  string // lower case
+	Emoji string // a single emoji
+	Text  string // in lower case
 }
 
-// String returns both.
+// String returns the emoji and the text, separated by a space.
 func (w VerificationWord) String() string { return w.Emoji + " " + w.Text }
 
-// wordAt returns the word of a number.
+// wordAt returns the word at index i of wordList.
 func wordAt(i byte) VerificationWord {
 	line := strings.Split(wordList, "\n")[1+int(i)/16]
 	emoji, text, _ := strings.Cut(strings.Split(line, ",")[i%16], " ")
 	return VerificationWord{emoji, text}
 }
 
-// wordList holds 256 words with a picture each, 16 to a line. Its order never
-// changes: boxes of different versions show the same.
+// wordList holds 256 words, each with an emoji, 16 to a line. The order must never change, because
+// boxes that run different versions must display the same words.
 const wordList = `
 🐔 hen,🐓 rooster,🐣 chick,🦆 duck,🦅 eagle,🦉 owl,🦇 bat,🐺 wolf,🐗 boar,🐴 horse,🦄 unicorn,🐝 bee,🐛 caterpillar,🦋 butterfly,🐌 snail,🐞 ladybird
 🐜 ant,🦗 cricket,🕷 spider,🦂 scorpion,🐢 turtle,🐍 snake,🦎 lizard,🦖 dinosaur,🐙 octopus,🦑 squid,🦐 shrimp,🦞 lobster,🦀 crab,🐡 blowfish,🐟 fish,🐬 dolphin

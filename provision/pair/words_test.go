@@ -25,7 +25,8 @@ func TestWordList_Has256DistinctEntries(t *testing.T) {
 	}
 }
 
-// Boxes of different versions must show the same.
+// TestVerificationWords_Golden pins the verification words, because boxes that run different
+// versions must display the same words.
 func TestVerificationWords_Golden(t *testing.T) {
 	key := deriveProofKey(ticket.Secret{1, 2, 3})
 	got := fmt.Sprint(verificationWords(key, testKey(t, 1).BoxID(), testKey(t, 2).BoxID()))
@@ -38,7 +39,7 @@ func TestVerificationWords_Golden(t *testing.T) {
 	}
 }
 
-// bufferStream is a stream that reads what was written to it.
+// bufferStream is an in-memory stream that reads back what was written to it.
 type bufferStream struct{ bytes.Buffer }
 
 func (*bufferStream) Close() error                     { return nil }
@@ -60,7 +61,8 @@ func makeLongRoster(t testing.TB, length int) []roster.Change {
 	return chain
 }
 
-// A chain may be longer than a frame.
+// TestWelcome_TransfersLongestRoster checks that a roster that is larger than one frame is
+// transferred completely.
 func TestWelcome_TransfersLongestRoster(t *testing.T) {
 	var s bufferStream
 	w := Welcome{Roster: makeLongRoster(t, roster.MaxChanges), ReplicaID: 3, Extra: []byte("x"), Addrs: map[ident.BoxID][]netip.AddrPort{

@@ -11,19 +11,19 @@ import (
 	"redhen/provision/safeimage"
 )
 
-// MaxBytes is how large a photo may be.
+// MaxBytes is the maximum file size of a photo.
 const MaxBytes = safeimage.MaxBytes
 
-// What Decode refuses.
+// Errors returned by Decode.
 var (
 	ErrTooLarge = safeimage.ErrTooLarge
 	ErrFormat   = safeimage.ErrFormat
 	ErrNoCode   = errors.New("no QR code found in the picture")
 )
 
-// Decode finds a QR code in a photo (JPEG, PNG or GIF, within the limits) and
-// returns its text. It may take 200 MB of memory and a second or more: callers
-// run one at a time.
+// Decode finds a QR code in a photo and returns its text. The photo must be a JPEG, PNG, GIF or
+// WebP image within the size limits. A call can take 200 MB of memory and a second or more, so
+// callers should run one at a time.
 func Decode(r io.Reader) (string, error) {
 	b, err := io.ReadAll(io.LimitReader(r, MaxBytes+1))
 	if err != nil {
@@ -39,9 +39,10 @@ func Decode(r io.Reader) (string, error) {
 	return decodeAnyRotation(toGrayImage(img))
 }
 
-// decodeAnyRotation looks for a code from several sides. gozxing takes the first three places for the
-// corners of a code that look like some, from the top; in one code of some hundred there
-// is such a place among what it says, and from another side a real corner comes first.
+// decodeAnyRotation searches the image for a QR code in several orientations. gozxing scans from
+// the top and uses the first three areas that look like finder patterns. In one of a few hundred
+// codes, the data itself contains such an area. In another orientation, a real finder pattern comes
+// first.
 func decodeAnyRotation(g grayImage) (string, error) {
 	g = g.stretchContrast()
 	for range 3 {
@@ -53,8 +54,9 @@ func decodeAnyRotation(g grayImage) (string, error) {
 	return "", ErrNoCode
 }
 
-// decodeAnyScale looks for a code at several sizes: a large one is found in a small
-// picture, where blur and noise are gone, a small one only in a large picture.
+// decodeAnyScale searches for a QR code at several resolutions. A large code is found in a
+// downscaled image, which has lost its blur and noise. A small code is found only at a high
+// resolution.
 func decodeAnyScale(g grayImage) (string, bool) {
 	tried := map[int]bool{}
 	for _, target := range []int{1000, 600, 1700, 2600, 4100} {
@@ -73,7 +75,7 @@ func decodeAnyScale(g grayImage) (string, bool) {
 	return "", false
 }
 
-// decodeAnyBinarizer tries the ways of telling black from white, dark on light and light on dark.
+// decodeAnyBinarizer tries each binarizer on the image and on its negative.
 func decodeAnyBinarizer(g grayImage) (string, bool) {
 	for _, g := range []grayImage{g, g.invert()} {
 		source, err := g.luminanceSource()
@@ -89,13 +91,17 @@ func decodeAnyBinarizer(g grayImage) (string, bool) {
 	return "", false
 }
 
-// maxFinderCandidates bounds the would-be corners of a code in one look. gozxing compares
-// every three of them: a picture full of corners would keep a box busy for hours.
+// maxFinderCandidates limits the candidate finder patterns in one decoding attempt. gozxing
+// compares every triple of candidates, so an image full of finder patterns would keep a box busy
+// for hours.
 const maxFinderCandidates = 256
 
-// errTooManyCandidates is what counting throws out of gozxing, which can only be stopped so.
+// errTooManyCandidates is the panic value with which the counting callback aborts gozxing. There is
+// no other way to stop gozxing.
 var errTooManyCandidates = errors.New("too many corners")
 
+// decodeBinarized makes one decoding attempt, and gives up after maxFinderCandidates candidate
+// finder patterns.
 func decodeBinarized(b gozxing.Binarizer) (text string, ok bool) {
 	defer func() {
 		if r := recover(); r != nil && r != errTooManyCandidates {

@@ -8,7 +8,7 @@ import (
 	"github.com/makiuchi-d/gozxing"
 )
 
-// grayImage is a picture of bytes, 0 black to 255 white, row by row.
+// grayImage is an 8-bit grayscale image in row-major order, in which 0 is black and 255 is white.
 type grayImage struct {
 	width, height int
 	pix           []byte
@@ -18,7 +18,8 @@ func newGrayImage(width, height int) grayImage {
 	return grayImage{width, height, make([]byte, width*height)}
 }
 
-// toGrayImage makes a gray picture. What is transparent becomes white, as on a page.
+// toGrayImage converts img to grayscale. Transparent pixels become white, as they appear on a web
+// page.
 func toGrayImage(img image.Image) grayImage {
 	size := img.Bounds().Size()
 	if y, ok := img.(*image.YCbCr); ok {
@@ -30,6 +31,8 @@ func toGrayImage(img image.Image) grayImage {
 	return grayImage{size.X, size.Y, g.Pix}
 }
 
+// copyPlane copies an area of the given size out of a pixel plane whose rows are stride bytes
+// apart.
 func copyPlane(pix []byte, stride int, size image.Point) grayImage {
 	g := newGrayImage(size.X, size.Y)
 	for y := range size.Y {
@@ -38,8 +41,8 @@ func copyPlane(pix []byte, stride int, size image.Point) grayImage {
 	return g
 }
 
-// stretchContrast spreads the middle 98 % of the tones over the whole range: a photo
-// taken in the dark becomes one with black and white in it.
+// stretchContrast returns the image with the middle 98% of its histogram stretched over the full
+// range. A photo that was taken in the dark then contains both black and white.
 func (g grayImage) stretchContrast() grayImage {
 	var histogram [256]int
 	for _, p := range g.pix {
@@ -60,7 +63,7 @@ func (g grayImage) stretchContrast() grayImage {
 	return out
 }
 
-// levelAtRank returns the tone of the n-th darkest pixel.
+// levelAtRank returns the gray level of the n-th darkest pixel, given the image's histogram.
 func levelAtRank(histogram [256]int, n int) int {
 	for i, c := range histogram {
 		if n < c {
@@ -71,7 +74,8 @@ func levelAtRank(histogram [256]int, n int) int {
 	return 255
 }
 
-// downscale averages squares of factor by factor pixels; what is left at the edges is cut off.
+// downscale returns the image reduced by averaging blocks of factor×factor pixels. Incomplete
+// blocks at the edges are dropped.
 func (g grayImage) downscale(factor int) grayImage {
 	if factor == 1 {
 		return g
@@ -95,7 +99,7 @@ func (g grayImage) downscale(factor int) grayImage {
 	return out
 }
 
-// upscale repeats every pixel factor times in both directions.
+// upscale returns the image enlarged by repeating every pixel factor times in both directions.
 func (g grayImage) upscale(factor int) grayImage {
 	out := newGrayImage(g.width*factor, g.height*factor)
 	for i := range out.pix {
@@ -105,7 +109,7 @@ func (g grayImage) upscale(factor int) grayImage {
 	return out
 }
 
-// rotate90 is the picture turned by a quarter, clockwise.
+// rotate90 returns the image rotated by 90 degrees clockwise.
 func (g grayImage) rotate90() grayImage {
 	out := newGrayImage(g.height, g.width)
 	for i, p := range g.pix {
@@ -115,7 +119,8 @@ func (g grayImage) rotate90() grayImage {
 	return out
 }
 
-// invert makes a light code on a dark ground a dark one on a light ground.
+// invert returns the negative of the image, which turns a light code on a dark background into a
+// dark code on a light background.
 func (g grayImage) invert() grayImage {
 	out := newGrayImage(g.width, g.height)
 	for i, p := range g.pix {
@@ -124,7 +129,7 @@ func (g grayImage) invert() grayImage {
 	return out
 }
 
-// luminanceSource shows the picture to gozxing.
+// luminanceSource adapts the image to the interface that gozxing reads.
 func (g grayImage) luminanceSource() (gozxing.LuminanceSource, error) {
 	return gozxing.NewPlanarYUVLuminanceSource(g.pix, g.width, g.height, 0, 0, g.width, g.height, false)
 }

@@ -1,7 +1,7 @@
 package qr
 
-// maskPenalty scores what makes a code hard to read (ISO/IEC 18004, 7.8.3): long
-// runs, blocks of one colour, false finder patterns, more of one colour.
+// maskPenalty scores the features that make a code hard to scan (ISO/IEC 18004, 7.8.3): long runs,
+// blocks of one colour, false finder patterns, and an excess of one colour.
 func (c Code) maskPenalty() int {
 	n := c.balancePenalty()
 	for i := range c.size {
@@ -19,8 +19,9 @@ func (c Code) maskPenalty() int {
 	return n
 }
 
-// linePenalty scores one row or column: 3 for a run of five and 1 for each
-// module more, 40 for 1:1:3:1:1 with four white modules on a side.
+// linePenalty scores one row or column. A run of five modules of one colour costs 3 points, and
+// each further module costs 1. A 1:1:3:1:1 finder pattern with four white modules on one side costs
+// 40.
 func linePenalty(size int, black func(int) bool) int {
 	const whiteThenFinder, finderThenWhite = 0b00001011101, 0b10111010000
 	n, run, window := 0, 0, 0
@@ -46,7 +47,8 @@ func linePenalty(size int, black func(int) bool) int {
 	return n
 }
 
-// balancePenalty scores 10 for each 5 % that black is away from half.
+// balancePenalty scores 10 points for every 5% by which the share of black modules differs from one
+// half.
 func (c Code) balancePenalty() int {
 	black := 0
 	for _, b := range c.black {

@@ -18,19 +18,19 @@ import (
 	"testing"
 )
 
-// fakeCamera takes a photo of a code as a phone would: from some side, in some light.
-// Lengths are in parts of the picture's width, angles in degrees.
+// fakeCamera simulates a phone that photographs a QR code from some angle and in some light.
+// Lengths are fractions of the photo's width, and angles are in degrees.
 type fakeCamera struct {
 	width, height    int
-	codeSize         float64 // of the code's picture
-	offsetX, offsetY float64 // of its middle, from the picture's
-	rotation         float64 // in the picture's plane
-	tilt, pan        float64 // out of it
-	blur             int     // pixels
+	codeSize         float64 // codeSize of the code's image
+	offsetX, offsetY float64 // offset of the code's centre from the photo's centre
+	rotation         float64 // rotation within the image plane
+	tilt, pan        float64 // rotation out of the image plane
+	blur             int     // radius in pixels
 	brightness       float64 // 1 is daylight
 	shadow           float64 // how much darker the right edge is
-	noise            float64 // deviation of a tone
-	jpegQuality      int     // of the JPEG
+	noise            float64 // standard deviation in gray levels
+	jpegQuality      int     // JPEG quality
 	mirrored         bool
 }
 
@@ -38,7 +38,7 @@ func defaultCamera() fakeCamera {
 	return fakeCamera{width: 800, height: 600, codeSize: 0.5, brightness: 0.9, noise: 4, jpegQuality: 75}
 }
 
-// takePhoto returns the JPEG that the camera took of c on a cluttered wall.
+// takePhoto returns a JPEG photo of c on a cluttered wall.
 func (cam fakeCamera) takePhoto(t testing.TB, c Code) []byte {
 	t.Helper()
 	r := rand.New(rand.NewPCG(uint64(cam.width), 7))
@@ -66,8 +66,8 @@ func (cam fakeCamera) takePhoto(t testing.TB, c Code) []byte {
 	return b.Bytes()
 }
 
-// projection maps a point of the picture to the code's plane, where the code's
-// picture with its border is the square from -0.5 to 0.5.
+// projection returns a function that maps a point of the photo to the plane of the code. In that
+// plane, the code and its quiet zone cover the square from -0.5 to 0.5.
 func (cam fakeCamera) projection() func(x, y float64) (u, v float64) {
 	sinT, cosT := math.Sincos(cam.rotation * math.Pi / 180)
 	tanX, tanY := math.Tan(cam.pan*math.Pi/180), math.Tan(cam.tilt*math.Pi/180)
@@ -80,17 +80,18 @@ func (cam fakeCamera) projection() func(x, y float64) (u, v float64) {
 			px = -px
 		}
 		px, py = px*cosT+py*sinT, py*cosT-px*sinT
-		depth := 1 - 0.5*(px*tanX+py*tanY) // the far side is smaller
+		depth := 1 - 0.5*(px*tanX+py*tanY) // the far side appears smaller
 		return px * wide / depth, py * high / depth
 	}
 }
 
-// supersample averages two points of one pixel, as a lens does.
+// supersample averages two sample points within one pixel, as a lens does.
 func supersample(project func(x, y float64) (float64, float64), brightnessAt func(u, v float64) float64, x, y float64) float64 {
 	return (brightnessAt(project(x, y)) + brightnessAt(project(x+0.5, y+0.5))) / 2
 }
 
-// wallScene is a white sheet with the code on a wall with stripes and squares.
+// wallScene returns the brightness function of a white sheet with the code, on a wall with stripes
+// and squares.
 func wallScene(c Code) func(u, v float64) float64 {
 	side := float64(c.size + 2*quietZone)
 	return func(u, v float64) float64 {
@@ -110,7 +111,7 @@ func wallScene(c Code) func(u, v float64) float64 {
 	}
 }
 
-// boxBlur averages every pixel with its neighbours; the outermost ones stay.
+// boxBlur averages every pixel with its neighbours. Pixels at the edges are unchanged.
 func boxBlur(img *image.Gray) *image.Gray {
 	out := image.NewGray(img.Rect)
 	copy(out.Pix, img.Pix)
@@ -165,8 +166,8 @@ func TestDecode_SimulatedPhotos(t *testing.T) {
 	}
 }
 
-// TestDecode_DataResemblingFinderPattern: in these codes, found among random tickets, something
-// between the corners looks like one more corner.
+// TestDecode_DataResemblingFinderPattern decodes two codes, found among random tickets, whose data
+// contains an area that looks like a fourth finder pattern.
 func TestDecode_DataResemblingFinderPattern(t *testing.T) {
 	for _, ticket := range []string{
 		"GBF2SNTVGHGDHGQCJ2CQSLVLRMDPRGSI6QVKPH7J6MQFYUJLREJDMQ2Q4GFKJB5YWBKSP6QVEKPWQ4RZTSXXOQFGGHRK6PVK",
@@ -177,7 +178,8 @@ func TestDecode_DataResemblingFinderPattern(t *testing.T) {
 	}
 }
 
-// Phones take twelve million pixels and more; a sharper sensor, the same lens.
+// TestDecode_LargePhoto simulates phones with twelve megapixels or more, which have a finer sensor
+// behind the same lens.
 func TestDecode_LargePhoto(t *testing.T) {
 	small, err := jpeg.Decode(bytes.NewReader(defaultCamera().takePhoto(t, mustEncode(t, longestTicketLink))))
 	if err != nil {
@@ -227,7 +229,8 @@ func mustEncodeImage(t *testing.T, write func(io.Writer) error) []byte {
 	return b.Bytes()
 }
 
-// pngWithClaimedSize is a PNG that says it is w by h pixels of 8 or 16 bits, and has none.
+// pngWithClaimedSize returns a PNG whose header claims w×h pixels of 8 or 16 bits per channel, but
+// which lacks the pixel data.
 func pngWithClaimedSize(t *testing.T, w, h int, sixteenBit bool) []byte {
 	img := image.Image(image.NewNRGBA(image.Rect(0, 0, 1, 1)))
 	if sixteenBit {
@@ -258,7 +261,7 @@ func TestDecode_RejectsInvalidImages(t *testing.T) {
 		"many pixels":          {pngWithClaimedSize(t, 10_000, 5_001, false), ErrTooLarge},
 		"very many pixels":     {pngWithClaimedSize(t, 1_000_000, 1_000_000, false), ErrTooLarge},
 		"many deep pixels":     {pngWithClaimedSize(t, 4_000, 4_000, true), ErrTooLarge},
-		"as many as there may": {pngWithClaimedSize(t, 10_000, 5_000, false), ErrFormat}, // their data is missing
+		"as many as there may": {pngWithClaimedSize(t, 10_000, 5_000, false), ErrFormat}, // the pixel data is missing
 		"many bytes":           {append(bytes.Clone(good), make([]byte, MaxBytes)...), ErrTooLarge},
 	} {
 		if got, err := Decode(bytes.NewReader(tt.b)); !errors.Is(err, tt.want) {
@@ -303,11 +306,11 @@ func FuzzDecode(f *testing.F) {
 		if len(b) > 1<<16 || isTooLargeToFuzz(b) {
 			return
 		}
-		Decode(bytes.NewReader(b)) // must return
+		Decode(bytes.NewReader(b)) // must not hang or panic
 	})
 }
 
-// FuzzFind gets past the picture decoders: any pattern of modules.
+// FuzzFind bypasses the image decoders and feeds arbitrary module patterns to the QR decoder.
 func FuzzFind(f *testing.F) {
 	c := mustEncode(f, "http://redhen.local/p#ABC")
 	pix := make([]byte, len(c.black))
@@ -340,8 +343,9 @@ func isTooLargeToFuzz(b []byte) bool {
 
 func crc32Bytes(b []byte) []byte { return binary.BigEndian.AppendUint32(nil, crc32.ChecksumIEEE(b)) }
 
-// gozxing weighs every three corners that it finds: without a bound this picture
-// of 0.75 million pixels takes it hours.
+// TestDecode_TerminatesOnManyFinderPatterns checks the limit on candidate finder patterns. gozxing
+// compares every triple of candidates, so without the limit this image of 0.75 megapixels would
+// take hours.
 func TestDecode_TerminatesOnManyFinderPatterns(t *testing.T) {
 	finder := []string{"#######", "#.....#", "#.###.#", "#.###.#", "#.###.#", "#.....#", "#######"}
 	g := newGrayImage(1000, 750)

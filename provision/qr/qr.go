@@ -1,5 +1,5 @@
-// Package qr draws QR codes for terminals and pages, and reads them from photos.
-// It is pure.
+// Package qr renders QR codes for terminals and web pages, and decodes them from photos. It has no
+// side effects.
 package qr
 
 import (
@@ -14,19 +14,19 @@ import (
 	"rsc.io/qr/coding"
 )
 
-// quietZone is the white border that readers need, in modules (ISO/IEC 18004).
+// quietZone is the width, in modules, of the white border that scanners need (ISO/IEC 18004).
 const quietZone = 4
 
-// ErrTooLong says that a text does not fit into any QR code.
+// ErrTooLong is returned if a text does not fit into any QR code.
 var ErrTooLong = errors.New("text is too long for a QR code")
 
-// Code is a drawn QR code of error correction level M. The zero Code is empty.
+// Code is an encoded QR code with error correction level M. The zero value is an empty code.
 type Code struct {
-	size  int    // modules on a side, without the border
-	black []bool // row by row
+	size  int    // modules per side, excluding the quiet zone
+	black []bool // in row-major order
 }
 
-// Encode encodes text, a link with a ticket in as few modules as it can.
+// Encode encodes text, typically a link with a ticket, in the smallest QR code that it can.
 func Encode(text string) (Code, error) {
 	segments := splitSegments(text)
 	for v := coding.Version(coding.MinVersion); v <= coding.MaxVersion; v++ {
@@ -37,8 +37,9 @@ func Encode(text string) (Code, error) {
 	return Code{}, fmt.Errorf("%w: %d bytes", ErrTooLong, len(text))
 }
 
-// splitSegments takes the capital letters and digits at the end of text, where a ticket
-// stands, for themselves: they need 5½ bits each instead of 8.
+// splitSegments splits text into QR segments. The capital letters and digits at the end of the
+// text, where a link has its ticket, get their own alphanumeric segment. That mode needs 5½ bits
+// per character instead of 8.
 func splitSegments(text string) []coding.Encoding {
 	i := len(text)
 	for i > 0 && coding.Alpha(text[i-1:i]).Check() == nil {
@@ -62,7 +63,8 @@ func encodedBits(segments []coding.Encoding, v coding.Version) (n int) {
 	return n
 }
 
-// encodeWithBestMask draws with each of the eight masks and keeps the one that is easiest to read.
+// encodeWithBestMask encodes the segments with each of the eight masks and returns the code that is
+// easiest to scan.
 func encodeWithBestMask(segments []coding.Encoding, v coding.Version) (Code, error) {
 	var best Code
 	for mask := range coding.Mask(8) {
@@ -85,16 +87,17 @@ func encodeWithBestMask(segments []coding.Encoding, v coding.Version) (Code, err
 	return best, nil
 }
 
-// Size returns the modules on a side, without the white border.
+// Size returns the number of modules per side, excluding the quiet zone.
 func (c Code) Size() int { return c.size }
 
-// IsBlack reports whether the module at column x, row y is black. All outside is white.
+// IsBlack reports whether the module at column x and row y is black. Everything outside the code is
+// white.
 func (c Code) IsBlack(x, y int) bool {
 	return 0 <= x && x < c.size && 0 <= y && y < c.size && c.black[y*c.size+x]
 }
 
-// Terminal returns lines of half blocks, black on white by the terminal's
-// numbered colours whatever its theme, border included.
+// Terminal renders the code, including its quiet zone, as lines of half-block characters. It
+// selects black on white by colour number, so the terminal's theme does not matter.
 func (c Code) Terminal() string {
 	const blackOnWhite, reset = "\x1b[38;5;16;48;5;231m", "\x1b[0m\n"
 	var b strings.Builder
@@ -108,6 +111,7 @@ func (c Code) Terminal() string {
 	return b.String()
 }
 
+// halfBlockRune returns the character that displays two vertically adjacent modules.
 func halfBlockRune(top, bottom bool) rune {
 	switch {
 	case top && bottom:
@@ -120,7 +124,8 @@ func halfBlockRune(top, bottom bool) rune {
 	return ' '
 }
 
-// SVG returns a picture without a size of its own, border included: the page says how large it is.
+// SVG renders the code, including its quiet zone, as an SVG image. The image has no intrinsic size,
+// so the web page decides how large it is.
 func (c Code) SVG() []byte {
 	var b bytes.Buffer
 	side := c.size + 2*quietZone
@@ -142,7 +147,8 @@ func (c Code) SVG() []byte {
 	return b.Bytes()
 }
 
-// PNG returns a picture of scale pixels a module (1 to 32), border included.
+// PNG renders the code, including its quiet zone, as a PNG image with scale pixels per module. The
+// scale is clamped to the range 1 to 32.
 func (c Code) PNG(scale int) []byte {
 	scale = min(max(scale, 1), 32)
 	side := (c.size + 2*quietZone) * scale
@@ -156,7 +162,7 @@ func (c Code) PNG(scale int) []byte {
 	}
 	var b bytes.Buffer
 	if err := png.Encode(&b, img); err != nil {
-		panic(err) // a sound image into memory
+		panic(err) // encoding a valid image into memory cannot fail
 	}
 	return b.Bytes()
 }

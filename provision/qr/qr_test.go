@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// longestTicketLink is the longest ticket link there is: 200 letters behind the address.
+// longestTicketLink is the longest possible ticket link, with 200 characters after the address.
 var longestTicketLink = "http://redhen.local/p#" + strings.Repeat("AGFIRY65OQE7DFP5KLNS", 10)
 
 func mustEncode(t testing.TB, text string) Code {
@@ -33,7 +33,7 @@ func assertDecodesTo(t *testing.T, img []byte, want string) {
 
 func TestEncode_UsesSmallestVersion(t *testing.T) {
 	for text, size := range map[string]int{
-		longestTicketLink:         53, // version 9: as bytes alone it were version 11
+		longestTicketLink:         53, // version 9; byte mode alone would need version 11
 		longestTicketLink[:22+79]: 37, // a ticket of 49 bytes
 		strings.TrimPrefix(longestTicketLink, longestTicketLink[:22]): 49, // version 8
 		"http://192.168.1.41/":                  25,
@@ -138,7 +138,8 @@ func TestSVG_MatchesModules(t *testing.T) {
 	}
 }
 
-// Scores computed by hand from the standard's rules.
+// TestMaskPenalty_FollowsStandard compares the penalties with scores that were worked out from the
+// rules in the standard.
 func TestMaskPenalty_FollowsStandard(t *testing.T) {
 	line := func(s string) int {
 		return linePenalty(len(s), func(i int) bool { return s[i] == '#' })

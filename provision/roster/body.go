@@ -11,7 +11,7 @@ import (
 	"redhen/provision/wire"
 )
 
-// CreateCircleBody begins a circle with one box in one house. Signed by the box.
+// CreateCircleBody creates a circle with one box in one house. The box signs it.
 type CreateCircleBody struct {
 	CircleName string            `cbor:"1,keyasint"`
 	Box        ident.BoxID       `cbor:"2,keyasint"`
@@ -19,101 +19,103 @@ type CreateCircleBody struct {
 	House      ident.HouseID     `cbor:"4,keyasint"`
 	HouseName  string            `cbor:"5,keyasint"`
 	Keeper     ident.AccountID   `cbor:"6,keyasint"`
-	KeeperKey  ed25519.PublicKey `cbor:"7,keyasint"` // not the box's key
-	Time       int64             `cbor:"8,keyasint"` // milliseconds since the Unix epoch, as the signer's clock had it
-	Nonce      [16]byte          `cbor:"9,keyasint"` // tells two circles of one box apart; see NewNonce
+	KeeperKey  ed25519.PublicKey `cbor:"7,keyasint"` // must differ from the box's key
+	Time       int64             `cbor:"8,keyasint"` // Unix milliseconds by the signer's clock
+	Nonce      [16]byte          `cbor:"9,keyasint"` // distinguishes two circles created by one box; see NewNonce
 }
 
-// AdmitBody lets a box into the circle. Signed by the inviter's box, which is
-// active, and by the joiner's.
+// AdmitBody admits a box to the circle. The inviter's box, which must be active, and the joining
+// box both sign it.
 type AdmitBody struct {
 	Circle    ident.CircleID    `cbor:"1,keyasint"`
 	Inviter   ident.BoxID       `cbor:"2,keyasint"`
 	Box       ident.BoxID       `cbor:"3,keyasint"`
-	Rev       uint64            `cbor:"4,keyasint,omitempty"` // Box.Rev when it comes back, 0 for a box that never was a member
+	Rev       uint64            `cbor:"4,keyasint,omitempty"` // Box.Rev of a returning box; 0 if it was never a member
 	BoxName   string            `cbor:"5,keyasint"`
-	House     ident.HouseID     `cbor:"6,keyasint"`           // a new house, or one of the circle's
-	HouseName string            `cbor:"7,keyasint,omitempty"` // may be empty for a house of the circle, else it is that house's name
+	House     ident.HouseID     `cbor:"6,keyasint"`           // a new house or an existing one
+	HouseName string            `cbor:"7,keyasint,omitempty"` // for an existing house, its name or empty
 	Keeper    ident.AccountID   `cbor:"8,keyasint"`
-	KeeperKey ed25519.PublicKey `cbor:"9,keyasint"` // the one of the keeper's other boxes, if any
+	KeeperKey ed25519.PublicKey `cbor:"9,keyasint"` // the same key as for the keeper's other boxes, if any
 	Time      int64             `cbor:"10,keyasint"`
-	// Gift says that the keeper is the inviter's, until the box names its own (ClaimGiftBody).
+	// Gift marks the box as a gift. The inviter's keeper is its keeper until the box names its own
+	// with a ClaimGiftBody.
 	Gift bool `cbor:"11,keyasint,omitempty"`
 }
 
-// ClaimGiftBody gives a box that was admitted as a gift the keeper whom it was made for.
-// The inviter's box agreed to that when it signed the admission. Signed by the box and
-// by the new keeper.
+// ClaimGiftBody assigns a box that was admitted as a gift to the keeper for whom it was intended.
+// The inviter's box agreed to this when it signed the admission. The box and the new keeper both
+// sign it.
 type ClaimGiftBody struct {
 	Circle    ident.CircleID    `cbor:"1,keyasint"`
 	Box       ident.BoxID       `cbor:"2,keyasint"`
-	Rev       uint64            `cbor:"3,keyasint"` // Box.Rev
+	Rev       uint64            `cbor:"3,keyasint"` // the box's current Box.Rev
 	Keeper    ident.AccountID   `cbor:"4,keyasint"`
 	KeeperKey ed25519.PublicKey `cbor:"5,keyasint"`
 	Time      int64             `cbor:"6,keyasint"`
 }
 
-// RenameBody gives a box or a house another name: exactly one of Box and House
-// is set. Signed by the box, or by an active box of the house.
+// RenameBody renames a box or a house. Exactly one of Box and House is set. The box signs it, or
+// for a house, any active box of that house.
 type RenameBody struct {
 	Circle ident.CircleID `cbor:"1,keyasint"`
 	Box    ident.BoxID    `cbor:"2,keyasint,omitempty"`
 	House  ident.HouseID  `cbor:"3,keyasint,omitempty"`
-	Rev    uint64         `cbor:"4,keyasint"` // Box.NameRev or House.NameRev
+	Rev    uint64         `cbor:"4,keyasint"` // the current Box.NameRev or House.NameRev
 	Name   string         `cbor:"5,keyasint"`
 	Time   int64          `cbor:"6,keyasint"`
 }
 
-// RetireBody takes a box out of the circle by its own will. Signed by the box.
+// RetireBody removes a box from the circle at its own request. The box signs it.
 type RetireBody struct {
 	Circle      ident.CircleID `cbor:"1,keyasint"`
 	Box         ident.BoxID    `cbor:"2,keyasint"`
-	Rev         uint64         `cbor:"3,keyasint"`           // Box.Rev
-	Replacement ident.BoxID    `cbor:"4,keyasint,omitempty"` // another active box, or none
+	Rev         uint64         `cbor:"3,keyasint"`           // the box's current Box.Rev
+	Replacement ident.BoxID    `cbor:"4,keyasint,omitempty"` // another active box, or empty
 	Time        int64          `cbor:"5,keyasint"`
 }
 
-// RemoveBody takes a box out of the circle by the word of others, as lost (Gone)
-// or as in wrong hands (Stolen). Signed by keepers: see State.RemovalThreshold.
+// RemoveBody removes a box from the circle by declaring it lost (KindDeclareLost) or stolen
+// (KindDeclareStolen). Keepers sign it; see [State.RemovalThreshold].
 type RemoveBody struct {
 	Circle      ident.CircleID `cbor:"1,keyasint"`
 	Box         ident.BoxID    `cbor:"2,keyasint"`
-	Rev         uint64         `cbor:"3,keyasint"`           // Box.Rev
-	Replacement ident.BoxID    `cbor:"4,keyasint,omitempty"` // another active box, or none
+	Rev         uint64         `cbor:"3,keyasint"`           // the box's current Box.Rev
+	Replacement ident.BoxID    `cbor:"4,keyasint,omitempty"` // another active box, or empty
 	Time        int64          `cbor:"5,keyasint"`
 }
 
-// NewNonce draws the nonce of a CreateCircleBody.
+// NewNonce returns a random nonce for a CreateCircleBody.
 func NewNonce() (n [16]byte) {
 	rand.Read(n[:]) // never fails (crypto/rand, Go 1.24)
 	return n
 }
 
-// NewCreateCircle makes and signs a founding change.
+// NewCreateCircle returns a change that creates a circle, signed with the box's key.
 func NewCreateCircle(b CreateCircleBody, box ident.Key) Change {
 	return newChange(KindCreateCircle, b, box)
 }
 
-// NewAdmit makes an admission and signs it with the keys at hand; AddSignature adds the others.
+// NewAdmit returns an admission that is signed with the given keys. Use [AddSignature] to add the
+// remaining signatures.
 func NewAdmit(b AdmitBody, keys ...ident.Key) Change { return newChange(KindAdmit, b, keys...) }
 
-// NewRename makes a rename and signs it.
+// NewRename returns a change that renames a box or a house, signed with the given keys.
 func NewRename(b RenameBody, keys ...ident.Key) Change { return newChange(KindRename, b, keys...) }
 
-// NewRetire makes a retirement and signs it.
+// NewRetire returns a change that retires a box, signed with the given keys.
 func NewRetire(b RetireBody, keys ...ident.Key) Change { return newChange(KindRetire, b, keys...) }
 
-// NewDeclareLost says that a box is lost, and signs it.
+// NewDeclareLost returns a change that declares a box lost, signed with the given keys.
 func NewDeclareLost(b RemoveBody, keys ...ident.Key) Change {
 	return newChange(KindDeclareLost, b, keys...)
 }
 
-// NewClaimGift gives a gift its keeper, and signs it.
+// NewClaimGift returns a change that assigns a gift to its own keeper, signed with the given keys.
 func NewClaimGift(b ClaimGiftBody, keys ...ident.Key) Change {
 	return newChange(KindClaimGift, b, keys...)
 }
 
-// NewDeclareStolen says that a box is in wrong hands, and signs it.
+// NewDeclareStolen returns a change that declares a box stolen, signed with the given keys.
 func NewDeclareStolen(b RemoveBody, keys ...ident.Key) Change {
 	return newChange(KindDeclareStolen, b, keys...)
 }
@@ -126,8 +128,8 @@ func newChange(kind Kind, body any, keys ...ident.Key) Change {
 	return c
 }
 
-// AddSignature returns c with key's signature in its place; c itself is not touched.
-// It signs whatever the body says: the caller has read it.
+// AddSignature returns a copy of c with the signature of key inserted in sorted order. It does not
+// modify c. It signs the body without examining it, so the caller must have checked the body.
 func AddSignature(c Change, key ident.Key) Change {
 	s := Signature{Key: key.Public(), Sig: key.Sign(c.Kind.signaturePurpose(), c.Body)}
 	i, found := slices.BinarySearchFunc(c.Sigs, s, compareBySigner)
@@ -142,7 +144,7 @@ func AddSignature(c Change, key ident.Key) Change {
 
 func compareBySigner(a, b Signature) int { return bytes.Compare(a.Key, b.Key) }
 
-// IsSignedBy reports whether c bears a valid signature of key.
+// IsSignedBy reports whether c carries a valid signature by key.
 func (c Change) IsSignedBy(key ed25519.PublicKey) bool {
 	return slices.ContainsFunc(c.Sigs, func(s Signature) bool {
 		return bytes.Equal(s.Key, key) && c.isValidSignature(s)
@@ -153,31 +155,32 @@ func (c Change) isValidSignature(s Signature) bool {
 	return ident.Verify(s.Key, c.Kind.signaturePurpose(), c.Body, s.Sig)
 }
 
-// CreateCircleBody returns the body of a Found change.
+// CreateCircleBody decodes the body of a KindCreateCircle change.
 func (c Change) CreateCircleBody() (CreateCircleBody, error) {
 	return decodeBodyAs[CreateCircleBody](c, KindCreateCircle)
 }
 
-// AdmitBody returns the body of an Admit change.
+// AdmitBody decodes the body of a KindAdmit change.
 func (c Change) AdmitBody() (AdmitBody, error) { return decodeBodyAs[AdmitBody](c, KindAdmit) }
 
-// RenameBody returns the body of a Rename change.
+// RenameBody decodes the body of a KindRename change.
 func (c Change) RenameBody() (RenameBody, error) { return decodeBodyAs[RenameBody](c, KindRename) }
 
-// RetireBody returns the body of a Retire change.
+// RetireBody decodes the body of a KindRetire change.
 func (c Change) RetireBody() (RetireBody, error) { return decodeBodyAs[RetireBody](c, KindRetire) }
 
-// RemoveBody returns the body of a Gone or a Stolen change.
+// RemoveBody decodes the body of a KindDeclareLost or KindDeclareStolen change.
 func (c Change) RemoveBody() (RemoveBody, error) {
 	return decodeBodyAs[RemoveBody](c, KindDeclareLost, KindDeclareStolen)
 }
 
-// ClaimGiftBody returns the body of a Keep change.
+// ClaimGiftBody decodes the body of a KindClaimGift change.
 func (c Change) ClaimGiftBody() (ClaimGiftBody, error) {
 	return decodeBodyAs[ClaimGiftBody](c, KindClaimGift)
 }
 
-// decodeBodyAs decodes a body and refuses any encoding but the one that we would write.
+// decodeBodyAs decodes the body of a change that has one of the given kinds. It rejects any
+// encoding but the canonical one.
 func decodeBodyAs[T any](c Change, kinds ...Kind) (T, error) {
 	var b, zero T
 	if !slices.Contains(kinds, c.Kind) {
@@ -195,11 +198,11 @@ func decodeBodyAs[T any](c Change, kinds ...Kind) (T, error) {
 	return b, nil
 }
 
-// changeBody is what every kind of change knows about itself.
+// changeBody is implemented by the decoded body of every kind of change.
 type changeBody interface {
-	validate() error                                   // looks at the form alone
-	requiredSigners(s *State) (signaturePolicy, error) // who must sign in s, or why it cannot apply there
-	apply(s *State, number uint64)                     // changes s; only after the rule was kept
+	validate() error                                   // checks only that the body is well-formed
+	requiredSigners(s *State) (signaturePolicy, error) // returns who must sign in s, or why the body cannot apply to s
+	apply(s *State, number uint64)                     // modifies s; called only after the signatures were verified
 }
 
 var (
@@ -211,7 +214,8 @@ var (
 	_ changeBody = boxRemoval{}
 )
 
-// boxRemoval is a RemoveBody with the status that its change's kind gives.
+// boxRemoval is a RemoveBody together with the status that the kind of its change assigns to the
+// box.
 type boxRemoval struct {
 	RemoveBody
 	status Status

@@ -10,16 +10,20 @@ import (
 	"redhen/provision/ident"
 )
 
-// BreakawayBody makes a circle of their own of boxes that were put out of one. The chain goes on, so that
-// everybody's past is known, but under another Circle: nothing that is signed for one side
-// counts at the other. All boxes that it does not name have parted. Signed by the box that
-// begins and by its keeper; like a takeover it holds at one place only, and begins an era.
+// BreakawayBody creates a new circle for boxes that were removed from a circle. The chain
+// continues, so the history of every box stays known, but the circle gets a new ID. Nothing that is
+// signed for one of the two circles is valid in the other. All boxes that the body does not list
+// are marked as split off.
+//
+// The initiating box and its keeper sign it. Like a takeover, it is valid at only one position in
+// the chain, and it starts a new era.
 type BreakawayBody struct {
-	Circle     ident.CircleID `cbor:"1,keyasint"` // the one that is left
+	Circle     ident.CircleID `cbor:"1,keyasint"` // the circle that the boxes leave
 	Box        ident.BoxID    `cbor:"2,keyasint"`
-	Head       [32]byte       `cbor:"3,keyasint"` // State.Head()
+	Head       [32]byte       `cbor:"3,keyasint"` // the current State.Head()
 	CircleName string         `cbor:"4,keyasint"`
-	// OtherBoxes are the boxes that go along, ascending. They are members at once, and come when their keepers want to.
+	// OtherBoxes lists the other boxes of the new circle in ascending order. They are members
+	// immediately, and move over when their keepers choose to.
 	OtherBoxes []BoxRevision `cbor:"5,keyasint,omitempty"`
 	Time       int64         `cbor:"6,keyasint"`
 	Nonce      [16]byte      `cbor:"7,keyasint"` // see NewNonce
@@ -27,17 +31,18 @@ type BreakawayBody struct {
 
 var _ changeBody = BreakawayBody{}
 
-// NewBreakaway makes the beginning of a circle of one's own, and signs it.
+// NewBreakaway returns a change that creates a breakaway circle, signed with the given keys.
 func NewBreakaway(b BreakawayBody, keys ...ident.Key) Change {
 	return newChange(KindBreakaway, b, keys...)
 }
 
-// BreakawayBody returns the body of a Refound change.
+// BreakawayBody decodes the body of a KindBreakaway change.
 func (c Change) BreakawayBody() (BreakawayBody, error) {
 	return decodeBodyAs[BreakawayBody](c, KindBreakaway)
 }
 
-// CreatedCircleID returns the circle that a Found or a Refound change begins, if it is valid. It is empty for the other kinds.
+// CreatedCircleID returns the ID of the circle that a KindCreateCircle or KindBreakaway change
+// creates, provided that the change is valid. For all other kinds, it returns the empty ID.
 func (c Change) CreatedCircleID() ident.CircleID {
 	if c.Kind != KindCreateCircle && c.Kind != KindBreakaway {
 		return ""
@@ -46,7 +51,7 @@ func (c Change) CreatedCircleID() ident.CircleID {
 	return ident.CircleID(hex.EncodeToString(sum[:16]))
 }
 
-// HasFormerCircle reports whether the chain was that of another circle once.
+// HasFormerCircle reports whether the chain belonged to the circle id before a breakaway.
 func (s *State) HasFormerCircle(id ident.CircleID) bool {
 	return s != nil && slices.Contains(s.formerCircles, id)
 }
@@ -66,7 +71,7 @@ func (b BreakawayBody) requiredSigners(s *State) (signaturePolicy, error) {
 		return signaturePolicy{}, ErrWrongCircle
 	case b.Head != s.Head():
 		return signaturePolicy{}, ErrStaleRevision
-	case box.Status != StatusActive && !box.Status.IsLockedOut(): // an active one may not have the change that put it out
+	case box.Status != StatusActive && !box.Status.IsLockedOut(): // an active box may not have received the change that removed it
 		return signaturePolicy{}, ErrNotActive
 	}
 	for _, l := range b.OtherBoxes {
@@ -75,7 +80,7 @@ func (b BreakawayBody) requiredSigners(s *State) (signaturePolicy, error) {
 		case l.Box == b.Box:
 			return signaturePolicy{}, fmt.Errorf("%w: a box goes with itself", ErrMalformed)
 		case other.Status != box.Status, other.Status == StatusStolen, other.Status == StatusSplitOff && other.Rev != box.Rev:
-			return signaturePolicy{}, fmt.Errorf("did not part with it: %w", ErrNotActive) // so names and keepers' keys fit together
+			return signaturePolicy{}, fmt.Errorf("did not part with it: %w", ErrNotActive) // this ensures that names and keeper keys do not conflict
 		case other.Rev != l.Rev:
 			return signaturePolicy{}, ErrStaleRevision
 		}

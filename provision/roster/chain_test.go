@@ -17,7 +17,7 @@ import (
 	"redhen/provision/wire"
 )
 
-// randomChain makes a valid chain of n random changes among eight people.
+// randomChain returns a valid chain of n random changes among eight keepers.
 func randomChain(t testing.TB, seed uint64, n int) []Change {
 	t.Helper()
 	r := rand.New(rand.NewPCG(seed, 1))
@@ -67,7 +67,7 @@ func randomChange(r *rand.Rand, s *State) Change {
 	return newSignedAdmit(s, p, q)
 }
 
-// replayHead replays a chain and returns its head, or the error.
+// replayHead replays a chain and returns its head hash or the error.
 func replayHead(changes []Change) ([32]byte, error) {
 	s, err := Replay(changes)
 	return s.Head(), err
@@ -91,7 +91,8 @@ func TestReplay_MatchesStepwiseApply(t *testing.T) {
 	}
 }
 
-// No change can be left out, moved, repeated or cut off without the head telling.
+// TestHead_DetectsAlteredChain checks that omitting, moving, repeating or truncating changes always
+// alters the head hash or invalidates the chain.
 func TestHead_DetectsAlteredChain(t *testing.T) {
 	for seed := range uint64(5) {
 		changes := randomChain(t, seed, 12)
@@ -122,8 +123,8 @@ func TestHead_DetectsAlteredChain(t *testing.T) {
 	}
 }
 
-// An old change never applies again, whatever happened since: what was signed
-// once is done once, though signatures do not cover the position.
+// TestApply_RejectsReplayedChange checks that an applied change can never be applied again,
+// whatever has happened since, although signatures do not cover the position in the chain.
 func TestApply_RejectsReplayedChange(t *testing.T) {
 	for seed := range uint64(5) {
 		changes := randomChain(t, seed, 30)
@@ -139,8 +140,8 @@ func TestApply_RejectsReplayedChange(t *testing.T) {
 	}
 }
 
-// Two bodies signed for one departure: the unused one must not remove the box
-// once it is back.
+// TestApply_RejectsUnusedRemovalAfterRejoin signs two bodies for the same removal. The unused body
+// must not remove the box after it has rejoined.
 func TestApply_RejectsUnusedRemovalAfterRejoin(t *testing.T) {
 	a, b := newTestMember(1), newTestMember(2)
 	s := newTestCircle(t, 2)
@@ -153,7 +154,8 @@ func TestApply_RejectsUnusedRemovalAfterRejoin(t *testing.T) {
 	assertRejected(t, s, unused, ErrStaleRevision)
 }
 
-// Flip every byte of every encoded change: each is refused.
+// TestApply_RejectsTamperedBytes flips a bit in every byte of every encoded change, and checks that
+// each result is rejected.
 func TestApply_RejectsTamperedBytes(t *testing.T) {
 	changes := levelOneChain(t)
 	var s *State
@@ -179,7 +181,8 @@ func TestApply_RejectsTamperedBytes(t *testing.T) {
 	}
 }
 
-// States share their past; a branch must not write into its sibling.
+// TestState_IsImmutable checks that a state does not modify a sibling state with which it shares
+// its history.
 func TestState_IsImmutable(t *testing.T) {
 	a := newTestMember(1)
 	s := newTestCircle(t, 3)
@@ -233,7 +236,7 @@ func TestCompare_ClassifiesChains(t *testing.T) {
 	}
 }
 
-// assertExtends checks that a suffix leads to the whole, and nothing shorter does.
+// assertExtends checks that suffix extends s to the state want, and that a shorter suffix does not.
 func assertExtends(t *testing.T, s *State, suffix []Change, want *State) {
 	t.Helper()
 	got, err := s.Extend(suffix, want.Head())
@@ -319,8 +322,8 @@ func withTooManySignatures(c Change) Change {
 	return c
 }
 
-// A body has one encoding: the same values in a longer form are refused, though
-// the signature is good.
+// TestApply_RejectsNonCanonicalBody checks that a longer encoding of the same values is rejected,
+// even though its signature is valid.
 func TestApply_RejectsNonCanonicalBody(t *testing.T) {
 	a := newTestMember(1)
 	s := newTestCircle(t, 2)
@@ -332,9 +335,10 @@ func TestApply_RejectsNonCanonicalBody(t *testing.T) {
 	assertRejected(t, s, AddSignature(Change{Kind: KindRetire, Body: long}, a.boxKey), ErrMalformed)
 }
 
-// What a name is, and which names are equal, must not change with a newer Go or
-// x/text while boxes of two versions work together. When this fails after an
-// update, characters were added: the new rule needs a format level.
+// TestNameRules_AreStableAcrossUnicodeVersions pins the rules for which names are valid and which
+// names are equal. These rules must not change with a newer Go or x/text while boxes of two
+// versions work together. If this test fails after an upgrade, characters were added, and the new
+// rules need a format level.
 func TestNameRules_AreStableAcrossUnicodeVersions(t *testing.T) {
 	h := sha256.New()
 	for r := rune(0); r <= unicode.MaxRune; r++ {

@@ -5,19 +5,19 @@ import (
 	"sort"
 )
 
-// ChainRelation says how my chain stands to another.
+// ChainRelation says how the local chain relates to another chain.
 type ChainRelation uint8
 
-// The relations.
+// The possible relations between two chains.
 const (
-	ChainSame        ChainRelation = iota + 1 // equal
-	ChainNewer                                // mine extends theirs
-	ChainOlder                                // theirs extends mine
-	ChainOtherLonger                          // theirs is longer; whether it extends mine, Extend tells
-	ChainForked                               // neither extends the other
+	ChainSame        ChainRelation = iota + 1 // the chains are equal
+	ChainNewer                                // the local chain extends the other
+	ChainOlder                                // the other chain extends the local one
+	ChainOtherLonger                          // the other chain is longer; Extend shows whether it extends the local one
+	ChainForked                               // neither chain extends the other
 )
 
-// String returns a word for r.
+// String returns the name of the relation.
 func (r ChainRelation) String() string {
 	switch r {
 	case ChainSame:
@@ -34,7 +34,7 @@ func (r ChainRelation) String() string {
 	return "unknown"
 }
 
-// Compare tells how mine stands to theirs: Same, Newer, Older or Forked.
+// Compare returns how mine relates to theirs: ChainSame, ChainNewer, ChainOlder or ChainForked.
 func Compare(mine, theirs *State) ChainRelation {
 	if mine.Len() < theirs.Len() {
 		if h, _ := theirs.HeadAt(mine.Len()); h == mine.Head() {
@@ -45,8 +45,9 @@ func Compare(mine, theirs *State) ChainRelation {
 	return mine.CompareHead(theirs.Len(), theirs.Head())
 }
 
-// CompareHead tells how s stands to a chain of which only length and head are
-// known: Same, Newer, Forked, or Longer when that chain is the longer one.
+// CompareHead returns how s relates to a chain of which only the length and the head hash are
+// known. The result is ChainSame, ChainNewer or ChainForked, or ChainOtherLonger if the other chain
+// is longer.
 func (s *State) CompareHead(length int, head [32]byte) ChainRelation {
 	h, ok := s.HeadAt(length)
 	switch {
@@ -60,9 +61,10 @@ func (s *State) CompareHead(length int, head [32]byte) ChainRelation {
 	return ChainNewer
 }
 
-// Extend verifies that suffix, of at most MaxSuffixLen changes, leads from s to
-// head, and returns the state there. Changes do not name their predecessor, so
-// it is the head that tells a suffix of another chain (ErrFork).
+// Extend verifies that suffix leads from s to the given head hash, and returns the resulting state.
+// The suffix may have at most MaxSuffixLen changes. Changes do not refer to their predecessor, so
+// only the head hash reveals a suffix that belongs to another chain. In that case, the error is
+// ErrFork.
 func (s *State) Extend(suffix []Change, head [32]byte) (*State, error) {
 	if len(suffix) > MaxSuffixLen {
 		return nil, fmt.Errorf("%w: %d changes at once", ErrMalformed, len(suffix))
@@ -83,10 +85,10 @@ func (s *State) Extend(suffix []Change, head [32]byte) (*State, error) {
 	return next, nil
 }
 
-// CommonPrefixLen returns how many changes two chains share: where they parted, if neither
-// extends the other.
+// CommonPrefixLen returns the number of leading changes that two chains share. If neither chain
+// extends the other, this is the point at which they forked.
 func CommonPrefixLen(a, b *State) int {
-	// The heads are equal up to there, and nowhere behind it.
+	// The head hashes are equal up to the fork and differ at every later position.
 	return sort.Search(min(a.Len(), b.Len()), func(n int) bool {
 		x, _ := a.HeadAt(n + 1)
 		y, _ := b.HeadAt(n + 1)

@@ -5,14 +5,15 @@ import (
 	"testing"
 )
 
-// newCircleWithGift is a circle of n, and a further box that its first box gave to the person next.
+// newCircleWithGift returns a circle of n boxes, plus one more box that the first keeper has given
+// to test member n+1.
 func newCircleWithGift(t testing.TB, n byte) (s *State, giver, friend testMember) {
 	t.Helper()
 	s, giver, friend = newTestCircle(t, n), newTestMember(1), newTestMember(n+1)
 	return mustApply(t, s, NewAdmit(friend.giftBody(s, giver), giver.boxKey, friend.boxKey)), giver, friend
 }
 
-// giftBody is the admission of the person's box, kept by the giver for now.
+// giftBody returns the admission of p's box as a gift, with the giver as its temporary keeper.
 func (p testMember) giftBody(s *State, giver testMember) AdmitBody {
 	return withEdits(p.admitBody(s, giver), func(b *AdmitBody) {
 		b.Gift, b.Keeper, b.KeeperKey = true, giver.accountID(), giver.keeperKey.Public()
@@ -44,7 +45,8 @@ func TestClaimGift_AssignsNewKeeper(t *testing.T) {
 	assertRejected(t, claimed, NewClaimGift(again, friend.boxKey, other.keeperKey), ErrKeeperMismatch)
 }
 
-// A member that keeps a box already may get another as a gift.
+// TestClaimGift_AllowsExistingKeeper checks that a keeper who already owns a box can receive
+// another one as a gift.
 func TestClaimGift_AllowsExistingKeeper(t *testing.T) {
 	s, _, friend := newCircleWithGift(t, 2)
 	b := newTestMember(2)
@@ -85,7 +87,8 @@ func TestClaimGift_RejectsInvalidChanges(t *testing.T) {
 	}
 }
 
-// A gift is kept by whoever's box invites: nobody is made the keeper of a box unasked.
+// TestAdmit_GiftRequiresInvitersKeeper checks that the keeper of a gift must be the inviter's
+// keeper, so that nobody becomes the keeper of a box without consent.
 func TestAdmit_GiftRequiresInvitersKeeper(t *testing.T) {
 	s := newTestCircle(t, 2)
 	b, d := newTestMember(2), newTestMember(4)

@@ -8,52 +8,56 @@ import (
 	"redhen/provision/ident"
 )
 
-// KeeperChangeBody puts another word in the place of that of a box's keeper. The new key
-// always signs; who else does, and which boxes change, depends on the kind:
+// KeeperChangeBody replaces the keeper of a box, or that keeper's key. The new key always signs.
+// The kind of the change determines which boxes are affected and who else must sign:
 //
-//	Hand     this box                 the old keeper
-//	Rekey    all boxes of its keeper  this box, and another keeper than Helper, if the circle has two
-//	Inherit  all boxes of its keeper  all other keepers, two at most; the heir is not one of them
+//	Kind          Affected boxes           Other signers
+//	KindHandover  this box                 the old keeper
+//	KindRekey     all boxes of its keeper  this box, and, if the circle has several keepers,
+//	                                       another keeper who is not ResetHelper
+//	KindInherit   all boxes of its keeper  all other keepers except the heir, but two suffice
 //
-// In a Rekey a box may sign for that other keeper, if it is theirs and no gift: where all have
-// lost their keys, nobody else could.
+// In a rekey, a box may sign in place of that other keeper, if it belongs to that keeper and is not
+// a gift. Otherwise nobody could sign after all keepers have lost their keys.
 //
-// Nobody gets a second word by it: whoever keeps a box already keeps the next under the same key.
+// Nobody gains a second signing key in this way. A keeper who already owns a box owns any further
+// box under the same key.
 type KeeperChangeBody struct {
 	Circle    ident.CircleID    `cbor:"1,keyasint"`
-	Box       ident.BoxID       `cbor:"2,keyasint"` // active, and no gift
-	Rev       uint64            `cbor:"3,keyasint"` // Box.KeeperRev()
-	Keeper    ident.AccountID   `cbor:"4,keyasint"` // the new one; in a Rekey the same
+	Box       ident.BoxID       `cbor:"2,keyasint"` // must be active and not a gift
+	Rev       uint64            `cbor:"3,keyasint"` // the current Box.KeeperRev()
+	Keeper    ident.AccountID   `cbor:"4,keyasint"` // the new keeper; unchanged in a rekey
 	KeeperKey ed25519.PublicKey `cbor:"5,keyasint"`
-	// Helper, in a Rekey alone, is the keeper who opened the way to the new password, and
-	// so may know it; empty: nobody did.
+	// ResetHelper is set only in a rekey. It is the keeper who helped to reset the password, and
+	// who may therefore know the new password. It is empty if nobody helped.
 	ResetHelper ident.AccountID `cbor:"6,keyasint,omitempty"`
 	Time        int64           `cbor:"7,keyasint"`
 }
 
-// NewHandover hands a box on to another keeper, and signs that.
+// NewHandover returns a change that transfers a box to another keeper, signed with the given keys.
 func NewHandover(b KeeperChangeBody, keys ...ident.Key) Change {
 	return newChange(KindHandover, b, keys...)
 }
 
-// NewRekey gives a keeper a key in the place of a lost one, and signs that.
+// NewRekey returns a change that replaces a keeper's lost key, signed with the given keys.
 func NewRekey(b KeeperChangeBody, keys ...ident.Key) Change { return newChange(KindRekey, b, keys...) }
 
-// NewInherit gives the boxes of a keeper who died to an heir, and signs that.
+// NewInherit returns a change that transfers the boxes of a deceased keeper to an heir, signed with
+// the given keys.
 func NewInherit(b KeeperChangeBody, keys ...ident.Key) Change {
 	return newChange(KindInherit, b, keys...)
 }
 
-// KeeperChangeBody returns the body of a Hand, a Rekey or an Inherit change.
+// KeeperChangeBody decodes the body of a KindHandover, KindRekey or KindInherit change.
 func (c Change) KeeperChangeBody() (KeeperChangeBody, error) {
 	return decodeBodyAs[KeeperChangeBody](c, KindHandover, KindRekey, KindInherit)
 }
 
-// KeeperRev is what a KeeperChangeBody names. Rev itself stays when the keeper changes: no
-// box escapes by it from what others have signed about it.
+// KeeperRev returns the revision that a KeeperChangeBody must name. Rev itself does not change with
+// the keeper, so a box cannot invalidate what others have signed about it by changing its keeper.
 func (b Box) KeeperRev() uint64 { return max(b.Rev, b.KeeperChangeRev) }
 
-// keeperChange is a KeeperChangeBody with its change's kind.
+// keeperChange is a KeeperChangeBody together with the kind of its change.
 type keeperChange struct {
 	KeeperChangeBody
 	kind Kind
@@ -111,10 +115,11 @@ func (b keeperChange) rekeySigners(s *State) (signaturePolicy, error) {
 			r.eligible = append(r.eligible, box.ID.PublicKey())
 		}
 	}
-	return r, firstError(s.checkKeeperKey(b.Box, "", b.KeeperKey), r.checkSatisfiable()) // the key is nobody's yet
+	return r, firstError(s.checkKeeperKey(b.Box, "", b.KeeperKey), r.checkSatisfiable()) // the new key must not belong to any keeper yet
 }
 
-// apply changes the boxes that are gone, too: they come home with the word that counts then.
+// apply also updates boxes that were declared lost, so that they rejoin with the keeper's current
+// key.
 func (b keeperChange) apply(s *State, n uint64) {
 	old := s.boxes[b.Box].Keeper
 	for id, box := range s.boxes {
@@ -126,7 +131,7 @@ func (b keeperChange) apply(s *State, n uint64) {
 	}
 }
 
-// keeperKeysExcept returns the keys of all other keepers than these, in no order.
+// keeperKeysExcept returns the keys of all keepers except the given ones, in no particular order.
 func (s *State) keeperKeysExcept(excluded ...ident.AccountID) (keys []ed25519.PublicKey) {
 	for account, key := range s.keeperKeys() {
 		if !slices.Contains(excluded, account) {

@@ -7,7 +7,7 @@ import (
 	"redhen/provision/ident"
 )
 
-// keeperChangeBody is the body that gives p's box to another.
+// keeperChangeBody returns the body that transfers p's box to the keeper o.
 func (p testMember) keeperChangeBody(s *State, o testMember) KeeperChangeBody {
 	return KeeperChangeBody{Circle: s.Circle(), Box: p.boxID(), Rev: p.boxIn(s).KeeperRev(), Keeper: o.accountID(), KeeperKey: o.keeperKey.Public(), Time: 6_000}
 }
@@ -109,7 +109,7 @@ func TestKeeperChange_AffectedBoxes(t *testing.T) {
 			t.Errorf("%s changed too much", tt.change.Kind)
 		}
 	}
-	// Whoever has one of these in hand is not at the keeper's box.
+	// Access to a gift or to a lost box does not prove access to the keeper's own box.
 	assertRejected(t, s, NewRekey(gift.keeperChangeBody(s, rekeyed), gift.boxKey, rekeyed.keeperKey, b.keeperKey), ErrKeeperMismatch)
 	assertRejected(t, s, NewRekey(lost.keeperChangeBody(s, rekeyed), lost.boxKey, rekeyed.keeperKey, b.keeperKey), ErrNotActive)
 }

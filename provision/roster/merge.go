@@ -8,24 +8,26 @@ import (
 	"redhen/provision/ident"
 )
 
-// MergeAdmitBody lets a box in that comes with its whole circle. Signed by the inviter's box and by
-// the keeper, so that the box itself may be switched off meanwhile. Keepers sign days apart, so
-// the names are wishes: one that is taken gets a number. A gift stays one.
+// MergeAdmitBody admits a box whose whole circle merges into this one. The inviter's box and the
+// box's keeper sign it, so the box itself may be switched off in the meantime. The keepers may sign
+// days apart, so the names are only preferences: a name that is already taken gets a numeric
+// suffix. A gift remains a gift.
 type MergeAdmitBody AdmitBody
 
 var _ changeBody = MergeAdmitBody{}
 
-// NewMergeAdmit makes such an admission and signs it with the keys at hand.
+// NewMergeAdmit returns an admission for a circle merge, signed with the given keys.
 func NewMergeAdmit(b MergeAdmitBody, keys ...ident.Key) Change {
 	return newChange(KindMergeAdmit, b, keys...)
 }
 
-// MergeAdmitBody returns the body of a Marry change.
+// MergeAdmitBody decodes the body of a KindMergeAdmit change.
 func (c Change) MergeAdmitBody() (MergeAdmitBody, error) {
 	return decodeBodyAs[MergeAdmitBody](c, KindMergeAdmit)
 }
 
-// PreviewMergeAdmit returns the state as it would be after b, had it its signatures. It is for looking at.
+// PreviewMergeAdmit returns the state that would result from b if it had all its signatures. The
+// result is for previews only.
 func (s *State) PreviewMergeAdmit(b MergeAdmitBody) (*State, error) {
 	if err := b.validate(); err != nil {
 		return nil, err
@@ -48,7 +50,7 @@ func (b MergeAdmitBody) validate() error {
 
 func (b MergeAdmitBody) requiredSigners(s *State) (signaturePolicy, error) {
 	a := b.withUniqueNames(s)
-	a.Gift = false // its giver comes along
+	a.Gift = false // the gift's giver joins in the same merge
 	if _, err := a.requiredSigners(s); err != nil {
 		return signaturePolicy{}, err
 	}
@@ -57,7 +59,7 @@ func (b MergeAdmitBody) requiredSigners(s *State) (signaturePolicy, error) {
 
 func (b MergeAdmitBody) apply(s *State, n uint64) { b.withUniqueNames(s).apply(s, n) }
 
-// withUniqueNames returns the admission under names that s takes.
+// withUniqueNames returns the admission with box and house names that s accepts.
 func (b MergeAdmitBody) withUniqueNames(s *State) AdmitBody {
 	a := AdmitBody(b)
 	a.BoxName = uniqueName(b.BoxName, func(name string) error { return s.checkBoxNameFree(name, b.Box) })
@@ -68,7 +70,8 @@ func (b MergeAdmitBody) withUniqueNames(s *State) AdmitBody {
 	return a
 }
 
-// uniqueName returns a name, or the first with a number behind it that is free.
+// uniqueName returns name if it is free. Otherwise it appends the lowest number that makes the name
+// free.
 func uniqueName(name string, checkFree func(string) error) string {
 	candidate := name
 	for n := 2; checkFree(candidate) != nil; n++ {

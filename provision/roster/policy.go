@@ -10,15 +10,16 @@ import (
 	"redhen/provision/ident"
 )
 
-// signaturePolicy says whose signatures a change needs: all of each, n of keys, and none of anybody else.
+// signaturePolicy says which signatures a change needs. All required keys must sign, and so must at
+// least threshold of the eligible keys. No other key may sign.
 type signaturePolicy struct {
-	required    []ed25519.PublicKey // distinct, and none of them among keys
+	required    []ed25519.PublicKey // distinct keys, none of which is also in eligible
 	eligible    []ed25519.PublicKey
 	threshold   int
-	isDeparture bool // it takes an active box out
+	isDeparture bool // the change removes an active box
 }
 
-// requireAllBoxes is the rule that each of the boxes signs.
+// requireAllBoxes returns a policy that requires the signature of every given box.
 func requireAllBoxes(boxes ...ident.BoxID) signaturePolicy {
 	r := signaturePolicy{threshold: len(boxes)}
 	for _, b := range boxes {
@@ -35,7 +36,7 @@ func containsKey(keys []ed25519.PublicKey, key ed25519.PublicKey) bool {
 	return slices.ContainsFunc(keys, func(k ed25519.PublicKey) bool { return bytes.Equal(k, key) })
 }
 
-// countSignedBy counts the signatures that are of one of the keys.
+// countSignedBy returns how many of the signatures were made by one of the keys.
 func countSignedBy(keys []ed25519.PublicKey, sigs []Signature) (n int) {
 	for _, s := range sigs {
 		if containsKey(keys, s.Key) {
@@ -45,17 +46,18 @@ func countSignedBy(keys []ed25519.PublicKey, sigs []Signature) (n int) {
 	return n
 }
 
-// numMissing returns how many more must sign.
+// numMissing returns how many more signatures are needed.
 func (r signaturePolicy) numMissing(sigs []Signature) int {
 	return len(r.required) - countSignedBy(r.required, sigs) + max(0, r.threshold-countSignedBy(r.eligible, sigs))
 }
 
-// hasRoomFor reports whether one more may sign: those who must keep their places.
+// hasRoomFor reports whether a signature by key still fits within MaxSignatures. Room is always
+// reserved for the required keys.
 func (r signaturePolicy) hasRoomFor(sigs []Signature, key ed25519.PublicKey) bool {
 	return containsKey(r.required, key) || len(r.required)+countSignedBy(r.eligible, sigs) < MaxSignatures
 }
 
-// checkSatisfiable says whether any signatures could keep the rule.
+// checkSatisfiable returns an error if no set of signatures could satisfy the policy.
 func (r signaturePolicy) checkSatisfiable() error {
 	if len(r.eligible) < r.threshold || len(r.required)+r.threshold > MaxSignatures {
 		return fmt.Errorf("%w: too few have a say, or too many must sign", ErrBadSignature)
@@ -63,7 +65,8 @@ func (r signaturePolicy) checkSatisfiable() error {
 	return nil
 }
 
-// verifySignatures verifies all signatures. Check has seen to it that no key signs twice.
+// verifySignatures verifies all signatures of c and checks that they satisfy the policy. Validate
+// has already ensured that no key signs twice.
 func (r signaturePolicy) verifySignatures(c Change) error {
 	for _, s := range c.Sigs {
 		if !r.allowsSigner(s.Key) {
@@ -102,7 +105,7 @@ func (b AdmitBody) requiredSigners(s *State) (signaturePolicy, error) {
 	if !s.IsActive(b.Inviter) {
 		return signaturePolicy{}, fmt.Errorf("inviter: %w", ErrNotActive)
 	}
-	switch previous := s.boxes[b.Box]; { // the zero Box when never seen
+	switch previous := s.boxes[b.Box]; { // the zero Box if the box was never a member
 	case previous.Status == StatusActive:
 		return signaturePolicy{}, ErrAlreadyMember
 	case previous.Status == StatusStolen:
@@ -134,8 +137,9 @@ func (b AdmitBody) apply(s *State, n uint64) {
 	}
 }
 
-// checkHouseName says whether a box may be admitted to a house under a name. A house
-// that has active boxes keeps its name; one that has none may get another.
+// checkHouseName returns an error unless a box may be admitted to the house under the given house
+// name. A house that has active boxes keeps its name. A house without active boxes may get a new
+// name.
 func (s *State) checkHouseName(id ident.HouseID, name string) error {
 	h, exists := s.House(id)
 	if name == "" {
@@ -150,8 +154,9 @@ func (s *State) checkHouseName(id ident.HouseID, name string) error {
 	return s.checkHouseNameFree(name, id)
 }
 
-// checkKeeperKey keeps accounts and keepers' keys paired one to one, so that distinct
-// keys are distinct keepers, and keepers' keys apart from boxes' keys.
+// checkKeeperKey returns an error unless the keeper with this key may own the box. It enforces a
+// one-to-one mapping between accounts and keeper keys, so that distinct keys belong to distinct
+// keepers. It also ensures that no key is both a keeper's key and a box's key.
 func (s *State) checkKeeperKey(box ident.BoxID, keeper ident.AccountID, key ed25519.PublicKey) error {
 	if _, clash := s.boxes[ident.BoxIDFromPublicKey(key)]; clash {
 		return ErrKeeperMismatch
@@ -208,7 +213,7 @@ func (s *State) checkHouseNameFree(name string, except ident.HouseID) error {
 	return nil
 }
 
-// numMembers counts the active boxes.
+// numMembers returns the number of active boxes.
 func (s *State) numMembers() (n int) {
 	for range s.activeBoxes() {
 		n++
@@ -287,7 +292,7 @@ func (b boxRemoval) requiredSigners(s *State) (signaturePolicy, error) {
 	case box.Status == StatusStolen:
 		err = ErrBoxStolen
 	case box.Status != StatusActive && box.Status != 0 && b.status == StatusStolen:
-		// A box that left before may turn out to be in wrong hands.
+		// A box that has already left may later turn out to be stolen.
 		err = firstError(checkRevision(box, b.Rev), s.checkReplacement(b.Box, b.Replacement))
 	default:
 		err = s.checkCanLeave(b.Box, b.Rev, b.Replacement)
@@ -302,9 +307,9 @@ func (b boxRemoval) requiredSigners(s *State) (signaturePolicy, error) {
 
 func (b boxRemoval) apply(s *State, n uint64) { s.setStatus(b.Box, b.status, b.Replacement, b.Time, n) }
 
-// removalPolicy is the rule for gone and stolen: the other keepers, one
-// of them, or two when the circle has three keepers or more. Where one keeper
-// keeps all boxes, that keeper.
+// removalPolicy returns the policy for declaring a box lost or stolen. One of the other keepers
+// must sign, or two of them if the circle has three or more keepers. If a single keeper owns all
+// boxes, that keeper signs.
 func (s *State) removalPolicy(box Box) signaturePolicy {
 	r := signaturePolicy{eligible: s.keeperKeysExcept(box.Keeper), threshold: s.removalQuorum()}
 	if len(r.eligible) == 0 {
@@ -313,7 +318,7 @@ func (s *State) removalPolicy(box Box) signaturePolicy {
 	return r
 }
 
-// removalQuorum is how many keepers it takes to put out the box of another.
+// removalQuorum returns how many keepers must sign to remove another keeper's box.
 func (s *State) removalQuorum() int {
 	if len(s.keeperKeys()) >= 3 {
 		return 2
@@ -348,6 +353,7 @@ func (s *State) checkReplacement(old, replacement ident.BoxID) error {
 	return nil
 }
 
+// setStatus sets the status of a box as of change number n.
 func (s *State) setStatus(id ident.BoxID, status Status, replacement ident.BoxID, time int64, n uint64) {
 	box := s.boxes[id]
 	box.Status, box.Replacement, box.Until, box.Rev = status, replacement, time, n

@@ -9,6 +9,7 @@ import (
 	"redhen/provision/ident"
 )
 
+// withEdits returns a copy of b with the edits applied.
 func withEdits[T any](b T, edits ...func(*T)) T {
 	for _, edit := range edits {
 		edit(&b)
@@ -88,7 +89,7 @@ func TestAdmit_RejectsInvalidChanges(t *testing.T) {
 	}
 }
 
-// admitWithKeeperKeyAsBoxKey is the admission of a box whose key is a's keeper key.
+// admitWithKeeperKeyAsBoxKey returns the admission of a box whose key is the keeper key of a.
 func admitWithKeeperKeyAsBoxKey(s *State, a, d testMember) Change {
 	d.boxKey = a.keeperKey
 	return newSignedAdmit(s, d, a)
@@ -123,7 +124,8 @@ func TestAdmit_AcceptsValidChanges(t *testing.T) {
 	}
 }
 
-// TestRename_RecordsFormerNames: the last ones, each once, and none that it has again.
+// TestRename_RecordsFormerNames checks that the most recent former names are recorded, each of them
+// once, and that the current name is not among them.
 func TestRename_RecordsFormerNames(t *testing.T) {
 	a, s := newTestMember(1), newTestCircle(t, 1)
 	first := a.boxIn(s).Name
@@ -165,7 +167,7 @@ func TestRename_RejectsInvalidChanges(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) { assertRejected(t, tt.s, tt.c, tt.want) })
 	}
-	mustApply(t, s, NewRename(a.renameBoxBody(s, "BOX 1"), a.boxKey)) // its own name in other letters
+	mustApply(t, s, NewRename(a.renameBoxBody(s, "BOX 1"), a.boxKey)) // its own name in another letter case
 }
 
 func TestDeparture_RejectsInvalidChanges(t *testing.T) {
@@ -213,8 +215,9 @@ func TestDeparture_RejectsInvalidChanges(t *testing.T) {
 	}
 }
 
-// Gone and stolen need another keeper, two where three keepers exist, and the
-// keeper himself only where he keeps every box.
+// TestRemoval_RequiredSigners checks who can declare a box lost or stolen. One other keeper must
+// sign, or two if the circle has three or more keepers. The box's own keeper can sign only if that
+// keeper owns every box.
 func TestRemoval_RequiredSigners(t *testing.T) {
 	a, b, c, d := newTestMember(1), newTestMember(2), newTestMember(3), newTestMember(4)
 	ofA := func(p testMember) testMember { p.keeperKey = a.keeperKey; return p }
@@ -271,7 +274,8 @@ func TestSignature_IsBoundToKind(t *testing.T) {
 	}
 }
 
-// TestNormalizeName_FixesKeyboardInput: whatever keyboard they come from.
+// TestNormalizeName_FixesKeyboardInput checks that input from various keyboards is normalized to
+// valid names.
 func TestNormalizeName_FixesKeyboardInput(t *testing.T) {
 	for typed, want := range map[string]string{
 		"Ku\u0308che": "Küche", "東京の家\u3000二": "東京の家 二", "خانه\u200cی ما": "خانهی ما",
@@ -305,7 +309,8 @@ func TestAdmit_EnforcesMaxBoxes(t *testing.T) {
 	mustApply(t, s, newSignedAdmit(s, newTestMember(MaxBoxes+1), newTestMember(1)))
 }
 
-// However full the chain, every active box can still leave or be removed.
+// TestChain_ReservesRoomForDepartures checks that every active box can still leave or be removed,
+// however full the chain is.
 func TestChain_ReservesRoomForDepartures(t *testing.T) {
 	a, b, c := newTestMember(1), newTestMember(2), newTestMember(3)
 	s := newTestCircle(t, 4)
@@ -313,7 +318,7 @@ func TestChain_ReservesRoomForDepartures(t *testing.T) {
 	s.heads = append(s.heads, make([][32]byte, MaxChanges-reservedForDepartures-s.Len())...)
 	assertRejected(t, s, NewRename(a.renameBoxBody(s, "x"), a.boxKey), ErrCircleFull)
 	assertRejected(t, s, newSignedAdmit(s, newTestMember(5), a), ErrCircleFull)
-	assertRejected(t, s, NewDeclareStolen(c.removeBody(s), a.keeperKey, b.keeperKey), ErrCircleFull) // it has left already
+	assertRejected(t, s, NewDeclareStolen(c.removeBody(s), a.keeperKey, b.keeperKey), ErrCircleFull) // the box has already left
 	s = mustApply(t, s, NewDeclareLost(b.removeBody(s), a.keeperKey, newTestMember(4).keeperKey))
 	s.heads = append(s.heads, make([][32]byte, MaxChanges-s.Len())...)
 	assertRejected(t, s, NewRetire(a.retireBody(s), a.boxKey), ErrCircleFull)
@@ -342,7 +347,7 @@ func TestMergeSignatures_KeepsOnlyValidSigners(t *testing.T) {
 		t.Error("wrong box gone")
 	}
 
-	// A keeper who has left meanwhile has no say any more.
+	// The signature of a keeper who has left in the meantime does not count.
 	later := mustApply(t, s, NewRetire(d.retireBody(s), d.boxKey))
 	if got, missing, err = later.MergeSignatures(NewDeclareLost(body, d.keeperKey), first); err != nil || missing != 1 || !got.IsSignedBy(b.keeperKey.Public()) {
 		t.Errorf("after a keeper left: %d missing, %v", missing, err)

@@ -1,24 +1,31 @@
-// Package roster keeps who belongs to a circle, as a chain of signed changes
-// that every box verifies on its own. It is pure: no clock, no randomness, no I/O.
+// Package roster records the members of a circle as a chain of signed changes, which every box
+// verifies independently. The package is pure: it uses no clock, no randomness and no I/O.
 //
-// A change carries a body and the signatures that it needs: found by the box;
-// admit by the inviter's box and the joiner's; rename and retire by the box (a
-// house: by a box of it); gone and stolen by other keepers; a takeover by the box
-// that goes on and its keeper; keep by a box that was admitted as a gift, once, and
-// its new keeper. A signature covers
-// the body, not the position in the chain, so that signatures can be gathered
-// while the chain grows. What keeps an old body from being used again is Rev:
-// every body names the change that gave its subject the standing it means to
-// end, and applying a body gives its subject a newer one.
+// A change consists of a body and the signatures that its kind requires:
 //
-// Level 2 of formats adds three ways to another keeper ([KeeperChangeBody]), the parting of friends
-// ([SplitBody]), a circle of their own for those who went ([BreakawayBody]), and boxes that come with
-// their circle ([MergeAdmitBody]). A program of level 1 refuses a whole chain that has one of
-// them: whoever hands a chain to such a program ends it before ([Kind.Level]).
+//   - Creating a circle is signed by the first box.
+//   - An admission is signed by the inviter's box and the joining box.
+//   - Renaming a box and retiring it (leaving voluntarily) are signed by the box. Renaming a house
+//     is signed by one of its boxes.
+//   - Declaring a box lost or stolen is signed by other keepers.
+//   - A takeover, in which a box carries on after the majority is lost, is signed by that box and
+//     its keeper. It starts a new era of the circle's history.
+//   - A gift is a box that is admitted under the inviter's keeper. It can be claimed once, which is
+//     signed by the box and its new keeper.
 //
-// A valid chain proves that the right people signed, not that the circle
-// agreed: of two valid extensions of one chain, the circle shard's raft log
-// says which one happened.
+// A signature covers the body but not the position in the chain, so signatures can be collected
+// while the chain grows. The Rev field prevents the replay of an old body. Every body names the
+// revision, that is, the number of the change that gave its subject the status that the body is
+// meant to end. Applying the body gives the subject a newer revision.
+//
+// Format level 2 adds three ways to change a keeper ([KeeperChangeBody]), the circle split
+// ([SplitBody]), a new circle for the boxes that left ([BreakawayBody]), and the admission of boxes
+// in a circle merge ([MergeAdmitBody]). A program of level 1 rejects an entire chain that contains
+// any of these. A box that sends a chain to such a program must therefore truncate it before the
+// first of them ([Kind.Level]).
+//
+// A valid chain proves that the right parties signed, but not that the circle agreed. If a chain
+// has two valid extensions, the Raft log of the circle shard decides which one took effect.
 package roster
 
 import (
@@ -27,20 +34,20 @@ import (
 	"fmt"
 )
 
-// Limits. Whatever is over them is refused before it is looked at.
+// Size limits. Input that exceeds them is rejected before it is processed.
 const (
-	MaxBoxes              = 64       // active boxes of a circle
-	MaxChanges            = 10_000   // changes of a chain
-	MaxChangeSize         = 4 << 10  // bytes of an encoded change
-	MaxNameLen            = 64       // bytes of a name
-	MaxSignatures         = 8        // signatures of a change
-	MaxSplitBoxes         = 32       // boxes that part in one change
-	MaxSuffixLen          = 1_000    // changes that Extend takes at once
-	reservedForDepartures = MaxBoxes // last changes of a chain: only active boxes' departures may use them
-	maxTimestamp          = 1 << 48  // milliseconds: the year 10889
+	MaxBoxes              = 64       // active boxes in a circle
+	MaxChanges            = 10_000   // changes in a chain
+	MaxChangeSize         = 4 << 10  // bytes in an encoded change
+	MaxNameLen            = 64       // bytes in a name
+	MaxSignatures         = 8        // signatures on a change
+	MaxSplitBoxes         = 32       // boxes that split off in one change
+	MaxSuffixLen          = 1_000    // changes that Extend accepts in one call
+	reservedForDepartures = MaxBoxes // last slots of a chain, which only departures of active boxes may use
+	maxTimestamp          = 1 << 48  // in Unix milliseconds; the year 10889
 )
 
-// What Apply, Check and Decode refuse. Errors wrap exactly one of these.
+// Errors returned by Apply, Validate and Decode. Every returned error wraps exactly one of them.
 var (
 	ErrMalformed          = errors.New("malformed change")
 	ErrBadSignature       = errors.New("signature missing, wrong, or of someone who has no say")
@@ -60,30 +67,30 @@ var (
 	ErrFork               = errors.New("chains have parted")
 )
 
-// Kind says what a change does. Its numbers are stored and never change.
+// Kind says what a change does. The values are stored and must never change.
 type Kind uint8
 
 // The kinds of changes.
 const (
-	KindCreateCircle  Kind = 1 // a box begins a circle
-	KindAdmit         Kind = 2 // a box joins, or comes back
-	KindRename        Kind = 3 // a box or a house is called differently
-	KindRetire        Kind = 4 // a box leaves by its own will
-	KindDeclareLost   Kind = 5 // keepers say that a box is lost
-	KindDeclareStolen Kind = 6 // keepers say that a box is in wrong hands: it is never let in again
+	KindCreateCircle  Kind = 1 // a box creates a circle
+	KindAdmit         Kind = 2 // a box joins or rejoins
+	KindRename        Kind = 3 // a box or a house gets a new name
+	KindRetire        Kind = 4 // a box leaves voluntarily
+	KindDeclareLost   Kind = 5 // keepers declare a box lost
+	KindDeclareStolen Kind = 6 // keepers declare a box stolen; it can never be admitted again
 
-	KindTakeover  Kind = 7 // a box goes on without those that are lost, although they were the majority
-	KindClaimGift Kind = 8 // a box that was a gift gets the keeper whom it was made for
+	KindTakeover  Kind = 7 // a box continues without lost boxes that formed the majority
+	KindClaimGift Kind = 8 // a gift is assigned to the keeper for whom it was intended
 
-	KindHandover   Kind = 9  // a keeper hands a box on to another
-	KindRekey      Kind = 10 // a keeper who lost the key with the password gets another
-	KindInherit    Kind = 11 // the boxes of a keeper who died go to an heir
-	KindSplit      Kind = 12 // boxes go their own way, as friends
-	KindBreakaway  Kind = 13 // boxes that are out go on as a circle of their own
-	KindMergeAdmit Kind = 14 // a box comes with its whole circle
+	KindHandover   Kind = 9  // a keeper transfers a box to another keeper
+	KindRekey      Kind = 10 // a keeper replaces a key that was lost with the password
+	KindInherit    Kind = 11 // the boxes of a deceased keeper pass to an heir
+	KindSplit      Kind = 12 // boxes split off from the circle amicably
+	KindBreakaway  Kind = 13 // removed boxes continue as a circle of their own
+	KindMergeAdmit Kind = 14 // a box joins as part of a circle merge
 )
 
-// Level returns the level of formats that a program needs to treat k as this one does.
+// Level returns the format level that a program needs in order to handle k as this version does.
 func (k Kind) Level() uint64 {
 	if KindHandover <= k && k <= KindMergeAdmit {
 		return 2
@@ -91,7 +98,7 @@ func (k Kind) Level() uint64 {
 	return 1
 }
 
-// String returns the word for k, which is part of what is signed.
+// String returns the name of k. The name is part of the signed data.
 func (k Kind) String() string {
 	switch k {
 	case KindCreateCircle:
@@ -126,27 +133,28 @@ func (k Kind) String() string {
 	return fmt.Sprintf("kind %d", uint8(k))
 }
 
-// signaturePurpose keeps a signature for one kind from being used for another.
+// signaturePurpose returns the domain separation string that prevents a signature for one kind from
+// being used for another.
 func (k Kind) signaturePurpose() string { return "redhen roster " + k.String() }
 
-// Change is one link of the chain.
+// Change is one signed entry in the chain.
 type Change struct {
 	Kind Kind        `cbor:"1,keyasint"`
-	Body []byte      `cbor:"2,keyasint"` // wire encoding of the kind's body; what the signatures cover
-	Sigs []Signature `cbor:"3,keyasint"` // ascending by key, each key once
+	Body []byte      `cbor:"2,keyasint"` // wire encoding of the kind's body; the signatures cover it
+	Sigs []Signature `cbor:"3,keyasint"` // sorted by key, with each key at most once
 }
 
-// Signature is one signature over a change's body.
+// Signature is one signature over the body of a change.
 type Signature struct {
-	Key ed25519.PublicKey `cbor:"1,keyasint"` // of a box or of a keeper
+	Key ed25519.PublicKey `cbor:"1,keyasint"` // the key of a box or of a keeper
 	Sig []byte            `cbor:"2,keyasint"`
 }
 
-// Status is a box's standing in the circle. Its numbers never change.
+// Status is the membership status of a box. The values must never change.
 type Status uint8
 
-// The standings. Only an active box is a member; a retired, gone or parted one may be
-// admitted again, a stolen one never.
+// The membership statuses. Only an active box is a member. A retired, lost or split-off box may be
+// admitted again, but a stolen box may not.
 const (
 	StatusActive   Status = 1
 	StatusRetired  Status = 2
@@ -155,11 +163,11 @@ const (
 	StatusSplitOff Status = 5
 )
 
-// IsLockedOut reports whether the box may run on outside the circle with all that it knew, so
-// that the circle's secrets have to be changed.
+// IsLockedOut reports whether a box with this status may still be running outside the circle with
+// all the data that it had. If so, the circle's secrets must be rotated.
 func (s Status) IsLockedOut() bool { return s == StatusStolen || s == StatusSplitOff }
 
-// String returns the word for s.
+// String returns the name of s.
 func (s Status) String() string {
 	switch s {
 	case StatusActive:

@@ -13,7 +13,8 @@ import (
 	"redhen/provision/ident"
 )
 
-// testMember is one box with its keeper, by a small number.
+// testMember is a box with its keeper. All of its keys, IDs and names are derived from a small
+// number.
 type testMember struct {
 	boxKey, keeperKey ident.Key
 	n                 byte
@@ -71,7 +72,7 @@ func (p testMember) removeBody(s *State) RemoveBody {
 	return RemoveBody{Circle: s.Circle(), Box: p.boxID(), Rev: p.boxIn(s).Rev, Time: 5_000}
 }
 
-// newTestCircle returns a circle of people 1…n, invited by 1.
+// newTestCircle returns a circle of the test members 1 to n, all invited by member 1.
 func newTestCircle(t testing.TB, n byte) *State {
 	t.Helper()
 	s := mustApply(t, nil, NewCreateCircle(newTestMember(1).createCircleBody(), newTestMember(1).boxKey))
@@ -97,6 +98,7 @@ func mustApply(t testing.TB, s *State, changes ...Change) *State {
 	return s
 }
 
+// assertRejected checks that applying c to s fails with the error want and leaves s unchanged.
 func assertRejected(t *testing.T, s *State, c Change, want error) {
 	t.Helper()
 	head := s.Head()
@@ -164,7 +166,7 @@ func TestState_NilIsEmptyChain(t *testing.T) {
 	assertRejected(t, nil, newSignedAdmit(newTestCircle(t, 1), newTestMember(2), newTestMember(1)), ErrWrongCircle)
 }
 
-// levelOneChain is a chain that has the kinds of change of level 1.
+// levelOneChain returns a chain that contains the kinds of change of format level 1.
 func levelOneChain(t testing.TB) []Change {
 	t.Helper()
 	a, b, c := newTestMember(1), newTestMember(2), newTestMember(3)
@@ -188,8 +190,8 @@ func levelOneChain(t testing.TB) []Change {
 	return chain
 }
 
-// The golden values are what every later version must compute from the same
-// keys: circle names and heads are stored and compared between versions.
+// TestChain_GoldenHashes pins the values that every later version must compute from the same keys.
+// Circle IDs and head hashes are stored, and are compared between versions.
 func TestChain_GoldenHashes(t *testing.T) {
 	var s *State
 	var got []string
@@ -222,7 +224,8 @@ takeover 404 ef4df55b3b0ebb9e
 27d74ad7a545ce2ff8724164af0b0ddc
 `
 
-// A map of circle (text), box (text), rev 7 and time 1 under the keys 1, 2, 3, 5.
+// goldenRetireBody is a CBOR map of the circle ID (text), the box ID (text), revision 7 and time 1,
+// under the keys 1, 2, 3 and 5.
 const goldenRetireBody = "a4" +
 	"01" + "7820" + "3237643734616437613534356365326666383732343136346166306230646463" +
 	"02" + "7834" + "313244334b6f6f574a576f61715a6844616f454673684637526831627059396f68696846687a6357366436394c72324e41537571" +

@@ -6,13 +6,16 @@ import (
 	"redhen/provision/wire"
 )
 
-// IsSameRequest reports whether two changes ask for the same thing, and differ at most in their time
-// and signatures. It is for the kinds that wait for several keepers; other kinds never match.
+// IsSameRequest reports whether two changes request the same thing, and differ at most in their
+// timestamps and signatures. It applies to the kinds that collect signatures from several keepers.
+// Changes of other kinds never match.
 func (c Change) IsSameRequest(other Change) bool {
 	a, b := c.bodyWithoutTime(), other.bodyWithoutTime()
 	return c.Kind == other.Kind && a != nil && bytes.Equal(a, b)
 }
 
+// bodyWithoutTime returns the encoded body with its Time set to zero, or nil if the kind does not
+// collect signatures from several keepers.
 func (c Change) bodyWithoutTime() []byte {
 	if b, err := c.RemoveBody(); err == nil {
 		b.Time = 0

@@ -9,7 +9,7 @@ import (
 	"redhen/provision/ident"
 )
 
-// RemovalThreshold returns how many keepers must say that a box is gone or stolen.
+// RemovalThreshold returns how many keepers must sign to declare the box lost or stolen.
 func (s *State) RemovalThreshold(b RemoveBody) int {
 	if s == nil {
 		return 1
@@ -17,15 +17,17 @@ func (s *State) RemovalThreshold(b RemoveBody) int {
 	return s.removalPolicy(s.boxes[b.Box]).threshold
 }
 
-// CanSignRemoval reports whether the keeper of this key has a say in whether the box is gone or stolen.
+// CanSignRemoval reports whether the keeper with this key may sign a change that declares the box
+// lost or stolen.
 func (s *State) CanSignRemoval(key ed25519.PublicKey, box ident.BoxID) bool {
 	b, ok := s.Box(box)
 	return ok && s.removalPolicy(b).allowsSigner(key)
 }
 
-// MergeSignatures unites the signatures of copies of one change, as far as they count
-// now, and returns how many are still missing: Apply takes the result when none
-// is. The error says why no signature would help, or that none counts.
+// MergeSignatures merges the signatures from several copies of one change, and keeps those that
+// count in the current state. It returns the merged change and the number of signatures that are
+// still missing. [State.Apply] accepts the change once that number is zero. An error means that the
+// change cannot apply with any signatures, or that none of its signatures counts.
 func (s *State) MergeSignatures(c Change, copies ...Change) (Change, int, error) {
 	b, err := c.decodeAndValidate()
 	if err != nil {

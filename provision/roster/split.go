@@ -6,12 +6,14 @@ import (
 	"redhen/provision/ident"
 )
 
-// SplitBody says that some boxes go their own way, and blames nobody. They are shut out
-// at once, and come back only when they are invited. Signed by the keepers of all of
-// them (Own), or by as many of the other keepers as it takes to call a box gone.
+// SplitBody splits some boxes off from the circle, without marking them as lost or stolen. They are
+// locked out immediately, and can return only by invitation. If Voluntary is set, the keepers of
+// all these boxes sign. Otherwise, as many of the other keepers sign as are needed to declare a box
+// lost.
 type SplitBody struct {
 	Circle ident.CircleID `cbor:"1,keyasint"`
-	// Boxes are at most MaxSplitBoxes, ascending. The others may also name one that they have called gone.
+	// Boxes lists at most MaxSplitBoxes boxes in ascending order. If the other keepers sign, the
+	// list may include a box that they have declared lost.
 	Boxes     []BoxRevision `cbor:"2,keyasint"`
 	Voluntary bool          `cbor:"3,keyasint,omitempty"`
 	Time      int64         `cbor:"4,keyasint"`
@@ -19,10 +21,10 @@ type SplitBody struct {
 
 var _ changeBody = SplitBody{}
 
-// NewSplit makes a parting and signs it.
+// NewSplit returns a change that splits boxes off from the circle, signed with the given keys.
 func NewSplit(b SplitBody, keys ...ident.Key) Change { return newChange(KindSplit, b, keys...) }
 
-// SplitBody returns the body of a Part change.
+// SplitBody decodes the body of a KindSplit change.
 func (c Change) SplitBody() (SplitBody, error) { return decodeBodyAs[SplitBody](c, KindSplit) }
 
 func (b SplitBody) validate() error {
@@ -57,6 +59,7 @@ func (b SplitBody) requiredSigners(s *State) (r signaturePolicy, err error) {
 	return r, r.checkSatisfiable()
 }
 
+// checkEligible returns an error unless the box's status allows this split to include it.
 func (b SplitBody) checkEligible(box Box) error {
 	switch {
 	case box.Status == 0:

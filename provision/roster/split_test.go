@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// newSignedSplit has the boxes of some people go, by the word of some.
+// newSignedSplit returns a split in which the boxes of the leaving test members leave, signed by
+// the keepers in signers.
 func newSignedSplit(s *State, voluntary bool, leaving []byte, signers ...byte) Change {
 	body := SplitBody{Circle: s.Circle(), Voluntary: voluntary, Time: 7_000}
 	for _, n := range leaving {
@@ -57,7 +58,7 @@ func TestSplit_RequiredSigners(t *testing.T) {
 				if got := newTestMember(n).boxIn(s); got.Status != StatusSplitOff || !got.Status.IsLockedOut() || got.Until != 7_000 {
 					t.Errorf("got %+v", got)
 				}
-				s = mustApply(t, s, newSignedAdmit(s, newTestMember(n), newTestMember(1))) // friends may be invited again
+				s = mustApply(t, s, newSignedAdmit(s, newTestMember(n), newTestMember(1))) // a box that split off can be invited again
 			}
 			assertRejected(t, s, change, ErrStaleRevision)
 		})

@@ -13,51 +13,51 @@ import (
 	"redhen/provision/ident"
 )
 
-// State is what a chain of changes adds up to. It never changes, so it may be
-// shared. A nil *State is the empty chain.
+// State is the result of applying a chain of changes. It is immutable, so it can be shared. A nil
+// *State represents the empty chain.
 type State struct {
 	circle        ident.CircleID
-	formerCircles []ident.CircleID // those that it went away from
+	formerCircles []ident.CircleID // circles that this one broke away from
 	name          string
-	era           uint64     // takeovers and refoundings so far
-	heads         [][32]byte // heads[n] is the head after n changes; heads[0] is zero
+	era           uint64     // number of takeovers and breakaways so far
+	heads         [][32]byte // heads[n] is the head hash after n changes; heads[0] is zero
 	boxes         map[ident.BoxID]Box
-	houses        map[ident.HouseID]House // Boxes unset
+	houses        map[ident.HouseID]House // House.Boxes is not set in these values
 }
 
-// Box is one box that is or was a member.
+// Box describes a current or former member of the circle.
 type Box struct {
 	ID              ident.BoxID
 	Name            string
 	House           ident.HouseID
 	Keeper          ident.AccountID
 	KeeperKey       ed25519.PublicKey
-	Gift            bool        // Keeper is the inviter's, until the box names its own
-	Inviter         ident.BoxID // empty: the founder
-	AdmittedAt      int64       // when it was admitted last, Unix milliseconds by the joiner's clock
+	Gift            bool        // Keeper is the inviter's keeper until the gift is claimed
+	Inviter         ident.BoxID // empty for the box that created the circle
+	AdmittedAt      int64       // latest admission, in Unix milliseconds by the joiner's clock
 	Status          Status
-	LeftVoluntarily bool        // it has parted by the signature of its own keeper
-	Until           int64       // when it left, 0 while active
-	Replacement     ident.BoxID // the box that took its place, empty: none
-	Rev             uint64      // number of the change that gave it this Status; changes count from 1
-	NameRev         uint64      // number of the change that gave it this Name
-	KeeperChangeRev uint64      // number of the last Hand, Rekey or Inherit since it was admitted; 0: none
-	FormerNames     []string    // names that it had before, the last one first, at most maxFormerNames
+	LeftVoluntarily bool        // the box split off with its own keeper's signature
+	Until           int64       // 0 while the box is active
+	Replacement     ident.BoxID // the box that replaced this one, if any
+	Rev             uint64      // number of the change that set Status; changes count from 1
+	NameRev         uint64      // number of the change that set Name
+	KeeperChangeRev uint64      // number of the last handover, rekey or inheritance since admission, or 0
+	FormerNames     []string    // most recent first; at most maxFormerNames
 }
 
-// House is a house that has or had boxes of the circle.
+// House describes a house that has or had boxes in the circle.
 type House struct {
 	ID          ident.HouseID
 	Name        string
-	NameRev     uint64        // number of the change that gave it this Name
-	Boxes       []ident.BoxID // active ones, ascending
-	FormerNames []string      // as a box's
+	NameRev     uint64        // number of the change that set Name
+	Boxes       []ident.BoxID // the active boxes, in ascending order
+	FormerNames []string      // most recent first; at most maxFormerNames
 }
 
-// maxFormerNames bounds the names that a box or a house is remembered by.
+// maxFormerNames limits how many former names are recorded for a box or a house.
 const maxFormerNames = 4
 
-// updateFormerNames returns the former names of what was called old and is called name now.
+// updateFormerNames returns the list of former names after a rename from old to name.
 func updateFormerNames(former []string, old, name string) []string {
 	list := slices.DeleteFunc(append([]string{old}, former...), func(n string) bool { return n == "" || n == name })
 	if len(list) == 0 {
@@ -66,7 +66,7 @@ func updateFormerNames(former []string, old, name string) []string {
 	return list[:min(len(list), maxFormerNames)]
 }
 
-// Replay verifies a whole chain. An empty one gives a nil State.
+// Replay verifies a whole chain and returns the resulting state. An empty chain yields a nil State.
 func Replay(changes []Change) (*State, error) {
 	if len(changes) == 0 {
 		return nil, nil
@@ -74,7 +74,8 @@ func Replay(changes []Change) (*State, error) {
 	return (*State)(nil).applyAll(changes)
 }
 
-// Apply verifies c and returns the state after it. On an error s is all there is.
+// Apply verifies c and returns the state after it. It never modifies s, and returns no new state on
+// an error.
 func (s *State) Apply(c Change) (*State, error) { return s.applyAll([]Change{c}) }
 
 func (s *State) applyAll(changes []Change) (*State, error) {
@@ -87,7 +88,7 @@ func (s *State) applyAll(changes []Change) (*State, error) {
 	return next, nil
 }
 
-// apply may leave s half changed only when it panics: it verifies first.
+// apply applies c to s in place. It verifies c first, so only a panic can leave s partly modified.
 func (s *State) apply(c Change) error {
 	b, err := c.decodeAndValidate()
 	if err != nil {
@@ -111,8 +112,9 @@ func (s *State) apply(c Change) error {
 	return nil
 }
 
-// checkCapacity keeps the end of a chain for departures, so that nobody can fill it
-// with renames and admissions and become irremovable.
+// checkCapacity returns an error if the chain has no room for another change. The last slots are
+// reserved for departures, so that no box can make itself irremovable by filling the chain with
+// renames and admissions.
 func (s *State) checkCapacity(departure bool) error {
 	limit := MaxChanges
 	if !departure {
@@ -129,12 +131,12 @@ func (s *State) clone() *State {
 		return &State{heads: make([][32]byte, 1), boxes: map[ident.BoxID]Box{}, houses: map[ident.HouseID]House{}}
 	}
 	c := *s
-	c.heads = slices.Clip(s.heads) // an append copies: states may share their past
+	c.heads = slices.Clip(s.heads) // force append to copy, because states can share this array
 	c.boxes, c.houses = maps.Clone(s.boxes), maps.Clone(s.houses)
 	return &c
 }
 
-// Circle returns the circle's name among computers, empty for an empty chain.
+// Circle returns the circle's ID, which is empty for an empty chain.
 func (s *State) Circle() ident.CircleID {
 	if s == nil {
 		return ""
@@ -142,7 +144,7 @@ func (s *State) Circle() ident.CircleID {
 	return s.circle
 }
 
-// Name returns the circle's name among people.
+// Name returns the circle's display name.
 func (s *State) Name() string {
 	if s == nil {
 		return ""
@@ -150,7 +152,7 @@ func (s *State) Name() string {
 	return s.name
 }
 
-// Len returns the number of changes.
+// Len returns the number of changes in the chain.
 func (s *State) Len() int {
 	if s == nil {
 		return 0
@@ -158,13 +160,15 @@ func (s *State) Len() int {
 	return len(s.heads) - 1
 }
 
-// Head returns the hash of the whole chain: head_n = SHA-256(head_{n-1} ‖ change_n), head_0 = zero.
+// Head returns the hash of the whole chain: head_n = SHA-256(head_{n-1} ‖ change_n), where head_0
+// is zero.
 func (s *State) Head() [32]byte {
 	h, _ := s.HeadAt(s.Len())
 	return h
 }
 
-// HeadAt returns the head after the first n changes, false when the chain is shorter.
+// HeadAt returns the head hash after the first n changes. It returns false if the chain is shorter
+// than n.
 func (s *State) HeadAt(n int) ([32]byte, bool) {
 	if n < 0 || n > s.Len() {
 		return [32]byte{}, false
@@ -175,7 +179,7 @@ func (s *State) HeadAt(n int) ([32]byte, bool) {
 	return s.heads[n], true
 }
 
-// Box returns what is known of a box, member or not.
+// Box returns the record of a current or former member.
 func (s *State) Box(id ident.BoxID) (Box, bool) {
 	if s == nil {
 		return Box{}, false
@@ -185,10 +189,10 @@ func (s *State) Box(id ident.BoxID) (Box, bool) {
 	return b, ok
 }
 
-// IsActive reports whether the box is a member. It is the circle's only allow-list.
+// IsActive reports whether the box is a member. This is the circle's only allowlist.
 func (s *State) IsActive(id ident.BoxID) bool { return s != nil && s.boxes[id].Status == StatusActive }
 
-// activeBoxes yields the members in no order.
+// activeBoxes iterates over the members in no particular order.
 func (s *State) activeBoxes() iter.Seq[Box] {
 	return func(yield func(Box) bool) {
 		if s == nil {
@@ -202,7 +206,7 @@ func (s *State) activeBoxes() iter.Seq[Box] {
 	}
 }
 
-// Boxes returns all boxes that are or were members, ascending by ID.
+// Boxes returns all current and former members, sorted by ID.
 func (s *State) Boxes() []Box {
 	if s == nil {
 		return nil
@@ -210,10 +214,11 @@ func (s *State) Boxes() []Box {
 	return sortedBoxes(maps.Values(s.boxes))
 }
 
-// Members returns the active boxes, ascending by ID.
+// Members returns the active boxes, sorted by ID.
 func (s *State) Members() []Box { return sortedBoxes(s.activeBoxes()) }
 
-// LastLockoutRev returns the number of the last change by which a box was called stolen or has parted; 0: none was.
+// LastLockoutRev returns the number of the last change by which a box was declared stolen or split
+// off, or 0 if there is none.
 func (s *State) LastLockoutRev() (rev uint64) {
 	for _, b := range s.Boxes() {
 		if b.Status.IsLockedOut() {
@@ -231,7 +236,7 @@ func sortedBoxes(boxes iter.Seq[Box]) []Box {
 	return all
 }
 
-// House returns what is known of a house, also when it has no active box left.
+// House returns the record of a house, even if the house has no active box left.
 func (s *State) House(id ident.HouseID) (House, bool) {
 	if s == nil {
 		return House{}, false
@@ -246,7 +251,7 @@ func (s *State) House(id ident.HouseID) (House, bool) {
 	return h, ok
 }
 
-// Houses returns the houses that have active boxes, ascending by ID.
+// Houses returns the houses that have active boxes, sorted by ID.
 func (s *State) Houses() []House {
 	boxes := map[ident.HouseID][]ident.BoxID{}
 	for _, b := range s.Members() {
@@ -261,13 +266,14 @@ func (s *State) Houses() []House {
 	return houses
 }
 
-// KeeperKey returns the key of an account that keeps an active box.
+// KeeperKey returns the keeper key of an account that owns an active box.
 func (s *State) KeeperKey(a ident.AccountID) (ed25519.PublicKey, bool) {
 	key, ok := s.keeperKeys()[a]
 	return slices.Clone(key), ok
 }
 
-// keeperKeys returns the keepers of active boxes with their keys, which are distinct.
+// keeperKeys returns the keys of the keepers of all active boxes, by account. The keys are
+// distinct.
 func (s *State) keeperKeys() map[ident.AccountID]ed25519.PublicKey {
 	keys := map[ident.AccountID]ed25519.PublicKey{}
 	for b := range s.activeBoxes() {

@@ -8,44 +8,46 @@ import (
 	"redhen/provision/ident"
 )
 
-// TakeoverBody begins a new era of a circle that can decide nothing any more,
-// because too many of its boxes are lost. Signed by the box that begins the era and
-// by its keeper: there is nobody else whose word could be waited for.
+// TakeoverBody starts a new era in a circle that has lost its quorum because too many of its boxes
+// are lost. The box that starts the era and its keeper sign it, since there is nobody else whose
+// signature could be awaited.
 //
-// It names the chain that it goes on from, so it holds at one place only. Whether so
-// many boxes were lost, the chain cannot tell: a box that is in touch with most of
-// the others does not listen to it.
+// The body contains the head hash of the chain that it continues, so it is valid at only one
+// position. The chain cannot show whether that many boxes were really lost. A box that can reach
+// most of the other boxes therefore ignores a takeover.
 type TakeoverBody struct {
 	Circle    ident.CircleID `cbor:"1,keyasint"`
-	Box       ident.BoxID    `cbor:"2,keyasint"` // begins the era
+	Box       ident.BoxID    `cbor:"2,keyasint"` // the box that starts the era
 	Era       uint64         `cbor:"3,keyasint"` // State.Era()+1
-	Head      [32]byte       `cbor:"4,keyasint"` // State.Head()
-	LostBoxes []BoxRevision  `cbor:"5,keyasint"` // the boxes that are lost, ascending
+	Head      [32]byte       `cbor:"4,keyasint"` // the current State.Head()
+	LostBoxes []BoxRevision  `cbor:"5,keyasint"` // in ascending order
 	Time      int64          `cbor:"6,keyasint"`
-	// SubstituteKeeper is another keeper, also of a lost box, who signs for the one of Box: that one has lost
-	// their key with a password, and gets no new one while nothing is decided. It needs level 2.
+	// SubstituteKeeper is another keeper, possibly of a lost box, who signs in place of the keeper
+	// of Box. It is used if the keeper of Box has lost their key with their password, because a key
+	// cannot be replaced while the circle has no quorum. The field requires format level 2.
 	SubstituteKeeper ident.AccountID `cbor:"20,keyasint,omitempty"`
 }
 
-// BoxRevision is a box that a takeover leaves behind as gone, or one that parts.
+// BoxRevision identifies a box at a specific revision. It names a box that a takeover declares
+// lost, or a box that takes part in a split or a breakaway.
 type BoxRevision struct {
 	Box ident.BoxID `cbor:"1,keyasint"`
-	Rev uint64      `cbor:"2,keyasint"` // Box.Rev
+	Rev uint64      `cbor:"2,keyasint"` // the box's current Box.Rev
 }
 
 var _ changeBody = TakeoverBody{}
 
-// NewTakeover makes a takeover and signs it.
+// NewTakeover returns a takeover change, signed with the given keys.
 func NewTakeover(b TakeoverBody, keys ...ident.Key) Change {
 	return newChange(KindTakeover, b, keys...)
 }
 
-// TakeoverBody returns the body of a Takeover change.
+// TakeoverBody decodes the body of a KindTakeover change.
 func (c Change) TakeoverBody() (TakeoverBody, error) {
 	return decodeBodyAs[TakeoverBody](c, KindTakeover)
 }
 
-// Era counts the takeovers and refoundings of the chain.
+// Era returns the number of takeovers and breakaways in the chain.
 func (s *State) Era() uint64 {
 	if s == nil {
 		return 0
@@ -97,7 +99,7 @@ func (b TakeoverBody) requiredSigners(s *State) (signaturePolicy, error) {
 	return signaturePolicy{eligible: []ed25519.PublicKey{b.Box.PublicKey(), keeper}, threshold: 2, isDeparture: true}, nil
 }
 
-// Level returns the level of formats that a program needs to treat c as this one does.
+// Level returns the format level that a program needs in order to handle c as this version does.
 func (c Change) Level() uint64 {
 	if b, err := c.TakeoverBody(); err == nil && b.SubstituteKeeper != "" {
 		return 2

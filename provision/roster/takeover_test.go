@@ -8,7 +8,7 @@ import (
 	"redhen/provision/ident"
 )
 
-// takeoverBody is p's word that it goes on without others.
+// takeoverBody returns the body of a takeover in which p continues without the boxes in lost.
 func (p testMember) takeoverBody(s *State, lost ...testMember) TakeoverBody {
 	b := TakeoverBody{Circle: s.Circle(), Box: p.boxID(), Era: s.Era() + 1, Head: s.Head(), Time: 9}
 	for _, o := range lost {

@@ -14,10 +14,12 @@ import (
 	"redhen/provision/wire"
 )
 
-// Encode returns the one encoding of c, as it is stored, sent and chained.
+// Encode returns the canonical encoding of c, in which the change is stored, sent and hashed into
+// the chain.
 func Encode(c Change) []byte { return wire.MustMarshal(c) }
 
-// Decode reads one change, refusing what Check refuses and any encoding but Encode's.
+// Decode decodes one change. It rejects whatever [Validate] rejects, and any encoding other than
+// the one that [Encode] produces.
 func Decode(b []byte) (Change, error) {
 	if len(b) > MaxChangeSize {
 		return Change{}, fmt.Errorf("%w: %d bytes", ErrMalformed, len(b))
@@ -35,13 +37,15 @@ func Decode(b []byte) (Change, error) {
 	return c, nil
 }
 
-// Validate looks at the form of a lone change: limits, names, identifiers, order of
-// signatures. It verifies no signature; Apply does, by the state it applies to.
+// Validate checks that a single change is well-formed: its limits, names, identifiers and signature
+// order. It does not verify signatures. [State.Apply] does that, against the state that the change
+// is applied to.
 func Validate(c Change) error {
 	_, err := c.decodeAndValidate()
 	return err
 }
 
+// decodeAndValidate performs the checks of Validate and returns the decoded body.
 func (c Change) decodeAndValidate() (changeBody, error) {
 	b, err := c.decodeBody()
 	if err != nil {
@@ -126,9 +130,9 @@ func validateDeparture(c ident.CircleID, box, replacement ident.BoxID, time int6
 	return err
 }
 
-// ValidateName says whether a circle, a house or a box may be called s: 1 to MaxNameLen
-// bytes of printable Unicode (no control or invisible characters) in
-// normalization form C, no space at either end.
+// ValidateName returns ErrInvalidName unless s is a valid name for a circle, a house or a box. A
+// valid name has 1 to MaxNameLen bytes of printable Unicode in normalization form C. It contains no
+// control or invisible characters, and has no space at either end.
 func ValidateName(s string) error {
 	ok := s != "" && len(s) <= MaxNameLen && utf8.ValidString(s) && norm.NFC.IsNormalString(s) &&
 		strings.TrimSpace(s) == s && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
@@ -138,9 +142,10 @@ func ValidateName(s string) error {
 	return nil
 }
 
-// NormalizeName returns a name as ValidateName wants it, from what keyboards make: a Mac writes letters
-// and their accents apart, a Japanese one wide spaces, and a Persian one signs that nobody
-// sees. What is wrong otherwise stays for ValidateName to refuse.
+// NormalizeName converts keyboard input to the form that [ValidateName] requires. A Mac writes
+// letters and their accents as separate code points, a Japanese keyboard produces wide spaces, and
+// a Persian keyboard produces invisible format characters. Any other defect is left for
+// ValidateName to reject.
 func NormalizeName(typed string) string {
 	return norm.NFC.String(strings.Map(func(r rune) rune {
 		switch {

@@ -1,5 +1,4 @@
-// Package safeimage decodes pictures that strangers may have made, within limits of
-// memory: JPEG, PNG, GIF and WebP.
+// Package safeimage decodes untrusted JPEG, PNG, GIF and WebP images with bounded memory use.
 package safeimage
 
 import (
@@ -17,8 +16,8 @@ import (
 	"golang.org/x/image/webp"
 )
 
-// Limits of a picture. One of deep colour, or a progressive JPEG, takes several times
-// the memory and gets a smaller share of pixels.
+// Limits on the size of an image. An image with deep colour or a progressive JPEG needs several
+// times more memory per pixel, and therefore has a lower pixel limit.
 const (
 	MaxBytes  = 20 << 20
 	MaxPixels = 50_000_000
@@ -26,14 +25,14 @@ const (
 	maxMemoryHeavyPixels = 13_000_000
 )
 
-// What Decode refuses.
+// Errors returned by Decode.
 var (
 	ErrTooLarge = errors.New("picture is too large")
 	ErrFormat   = errors.New("not a JPEG, PNG, GIF or WebP picture")
 )
 
-// imageFormat is one kind of picture. Only these decoders are called, whatever others
-// the program has registered.
+// imageFormat describes one supported image format. Only these decoders are called, regardless of
+// which others the program has registered.
 type imageFormat struct {
 	magic        string
 	decodeConfig func(io.Reader) (image.Config, error)
@@ -49,8 +48,8 @@ func supportedFormats() []imageFormat {
 	}
 }
 
-// Decode decodes a picture. It refuses with ErrTooLarge or ErrFormat, before it takes
-// memory for one that is beyond the limits: a picture takes 200 MB at most.
+// Decode decodes an image, using at most 200 MB of memory. It fails with ErrTooLarge or ErrFormat.
+// An image that exceeds the limits is rejected before memory is allocated for it.
 func Decode(b []byte) (image.Image, error) {
 	if len(b) > MaxBytes {
 		return nil, fmt.Errorf("%w: over %d MB", ErrTooLarge, MaxBytes>>20)
@@ -79,7 +78,7 @@ func Decode(b []byte) (image.Image, error) {
 	return nil, ErrFormat
 }
 
-// isMemoryHeavy tells pictures that need more than 4 bytes a pixel while they are decoded.
+// isMemoryHeavy reports whether decoding the image needs more than 4 bytes per pixel.
 func isMemoryHeavy(b []byte, m color.Model) bool {
 	switch m {
 	case color.RGBA64Model, color.NRGBA64Model, color.CMYKModel:
@@ -88,8 +87,9 @@ func isMemoryHeavy(b []byte, m color.Model) bool {
 	return isProgressiveJPEG(b)
 }
 
-// isProgressiveJPEG walks the segments of a JPEG to its frame header: all but SOF0 and
-// SOF1 keep the coefficients of the whole picture in memory (ITU T.81, B.1.1.3).
+// isProgressiveJPEG walks the segments of a JPEG to its frame header, and reports whether the frame
+// type is anything other than SOF0 or SOF1. For all other types, the decoder keeps the coefficients
+// of the whole image in memory (ITU T.81, B.1.1.3).
 func isProgressiveJPEG(b []byte) bool {
 	if !bytes.HasPrefix(b, []byte("\xff\xd8")) {
 		return false
@@ -98,7 +98,7 @@ func isProgressiveJPEG(b []byte) bool {
 		marker := b[1]
 		switch {
 		case b[0] != 0xff:
-			b = b[1:] // the decoder skips to the next marker, so do we
+			b = b[1:] // skip to the next marker, as the decoder does
 			continue
 		case marker == 0xff:
 			b = b[1:]
@@ -117,5 +117,5 @@ func isProgressiveJPEG(b []byte) bool {
 		}
 		b = b[n:]
 	}
-	return true // no frame header: assume the worst
+	return true // no frame header, so assume the worst
 }

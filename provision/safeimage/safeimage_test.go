@@ -33,7 +33,7 @@ func smallPNG(t testing.TB) []byte {
 	return mustEncodeImage(t, func(w io.Writer) error { return png.Encode(w, smallGrayImage()) })
 }
 
-// pngWithClaimedSize is a small PNG that claims to be large.
+// pngWithClaimedSize returns a small PNG whose header claims the given size.
 func pngWithClaimedSize(t testing.TB, width, height uint32) []byte {
 	b := smallPNG(t)
 	binary.BigEndian.PutUint32(b[16:], width)
@@ -68,7 +68,8 @@ func TestDecode_EnforcesFormatsAndLimits(t *testing.T) {
 	}
 }
 
-// A progressive JPEG keeps its whole picture in memory several times.
+// TestDecode_DetectsProgressiveJPEG checks that progressive JPEGs are detected, because decoding
+// one needs several times the memory of the image.
 func TestDecode_DetectsProgressiveJPEG(t *testing.T) {
 	baseline := smallJPEG(t)
 	frame := bytes.Index(baseline, []byte{0xff, 0xc0})
@@ -78,7 +79,7 @@ func TestDecode_DetectsProgressiveJPEG(t *testing.T) {
 	other := bytes.Clone(baseline)
 	other[frame+1] = 0xc2
 	padded := append(bytes.Clone(other[:frame]), append([]byte{0xff, 0xff, 0xff}, other[frame:]...)...)
-	hidden := append([]byte{0xff, 0xd8, 0xff, 0xfe, 0, 6, 0xff, 0xc0, 0, 0}, other[2:]...) // a comment that looks like a frame
+	hidden := append([]byte{0xff, 0xd8, 0xff, 0xfe, 0, 6, 0xff, 0xc0, 0, 0}, other[2:]...) // a comment segment that looks like a frame header
 	for name, b := range map[string][]byte{"frame": other, "filled": padded, "hidden": hidden, "cut": baseline[:frame], "restart": append([]byte{0xff, 0xd8, 0xff, 0xd0}, other[2:]...)} {
 		if !isProgressiveJPEG(b) {
 			t.Errorf("%s: not noticed", name)
@@ -97,8 +98,8 @@ func FuzzDecode(f *testing.F) {
 	f.Add(smallPNG(f))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if c, _, err := image.DecodeConfig(bytes.NewReader(b)); err == nil && c.Width*c.Height > 1<<18 {
-			return // right, and slow
+			return // valid input, but too slow for fuzzing
 		}
-		Decode(b) // must return
+		Decode(b) // must not hang or panic
 	})
 }

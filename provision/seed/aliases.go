@@ -8,8 +8,8 @@ import (
 	"unicode"
 )
 
-// The words of redhen.toml, each with what people call it as well. Spaces, hyphens, signs
-// and capitals do not count, and one wrong letter of a longer word is forgiven.
+// The following maps translate the aliases that users type to the keys of redhen.toml. Spaces,
+// hyphens, punctuation and letter case are ignored, and one typo in a longer word is tolerated.
 
 var topLevelKeyAliases = sync.OnceValue(func() map[string]string {
 	return parseAliases(`version
@@ -42,7 +42,8 @@ var wifiKeyAliases = sync.OnceValue(func() map[string]string {
 
 var resetKeyAliases = sync.OnceValue(func() map[string]string { return parseAliases("wanted\npassword passwort kennwort") })
 
-// parseAliases reads lines of spellings: the first is the word itself.
+// parseAliases builds an alias map from a list that has the spellings of one key on each line. The
+// first spelling on a line is the canonical key.
 func parseAliases(list string) map[string]string {
 	all := map[string]string{}
 	for line := range strings.Lines(list) {
@@ -54,7 +55,7 @@ func parseAliases(list string) map[string]string {
 	return all
 }
 
-// normalizeKey keeps letters and digits, in lower case.
+// normalizeKey returns only the letters and digits of s, in lower case.
 func normalizeKey(s string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsLetter(r) || unicode.IsDigit(r) {
@@ -64,7 +65,8 @@ func normalizeKey(s string) string {
 	}, s)
 }
 
-// matchKey returns the word that somebody meant; empty when it is none of them, or may be two.
+// matchKey returns the canonical key that the user meant. It returns "" if the typed text matches
+// no key, or could match two different keys.
 func matchKey(typed string, aliases map[string]string) string {
 	typed = normalizeKey(typed)
 	if word := aliases[typed]; word != "" {
@@ -83,8 +85,8 @@ func matchKey(typed string, aliases map[string]string) string {
 	return match
 }
 
-// isOneTypoApart reports whether two words of five letters or more differ by one letter: another
-// one, one missing or too many, or two that changed places.
+// isOneTypoApart reports whether two words differ by at most one typo: a substituted, missing or
+// extra letter, or two transposed letters. The longer word must have at least five letters.
 func isOneTypoApart(a, b string) bool {
 	x, y := []rune(a), []rune(b)
 	if len(x) > len(y) {

@@ -12,16 +12,16 @@ import (
 
 var errPowerCut = errors.New("no power")
 
-// fakeDevice is a card and a store whose power goes at a chosen operation. What was
-// written and not synced may be on the card, by sector, or not.
+// fakeDevice is an in-memory Volume and Store that loses power at a chosen operation. Each sector
+// that was written but not synced may or may not survive.
 type fakeDevice struct {
 	files          map[string]*memFile
 	stored         []byte
-	powerCutAtOp   int // operation that does not happen any more; 0: never
+	powerCutAtOp   int // the first operation that fails; 0 means never
 	writeOps       int
 	powerErr       error
-	writeProtected bool   // write-protected card
-	unreadableFile string // a file that cannot be opened; "." for the folder itself
+	writeProtected bool   // the card is write-protected
+	unreadableFile string // a file that cannot be opened; "." for the directory itself
 	rng            *rand.Rand
 }
 
@@ -35,7 +35,7 @@ func newFakeDevice(files map[string]string) *fakeDevice {
 	return m
 }
 
-// countWrite counts a write; it fails once the power is gone.
+// countWrite counts a write operation, and fails once the power is cut.
 func (m *fakeDevice) countWrite() error {
 	m.writeOps++
 	if m.powerCutAtOp > 0 && m.writeOps >= m.powerCutAtOp {
@@ -44,7 +44,8 @@ func (m *fakeDevice) countWrite() error {
 	return m.powerErr
 }
 
-// restart makes of each file what a power cut may leave.
+// restart restores the power, and replaces each file with a state that the power cut could have
+// left.
 func (m *fakeDevice) restart() {
 	m.powerErr, m.powerCutAtOp, m.writeOps = nil, 0, 0
 	for _, f := range m.files {
@@ -53,7 +54,8 @@ func (m *fakeDevice) restart() {
 	}
 }
 
-// tornWrite takes each sector from before or after, and the length from either.
+// tornWrite simulates a torn write. It takes each sector, and the file length, at random from
+// before or after.
 func tornWrite(rng *rand.Rand, before, after []byte) []byte {
 	size := len(before)
 	if rng.IntN(2) == 0 {
@@ -145,7 +147,7 @@ func (h *memHandle) WriteAt(b []byte, at int64) (int, error) {
 		return 0, fs.ErrPermission
 	}
 	err := h.device.countWrite()
-	if err == nil || h.device.writeOps == h.device.powerCutAtOp { // the cut comes in the middle of this write
+	if err == nil || h.device.writeOps == h.device.powerCutAtOp { // the power is cut in the middle of this write
 		if grow := int(at) + len(b) - len(h.file.current); grow > 0 {
 			h.file.current = append(slices.Clone(h.file.current), make([]byte, grow)...)
 		}
@@ -174,7 +176,7 @@ func (h *memHandle) Sync() error {
 func (h *memHandle) Size() (int64, error) { return int64(len(h.file.current)), h.device.powerErr }
 func (h *memHandle) Close() error         { return nil }
 
-// mustImportAndWipe imports without a cut, and wipes as a box in a circle does.
+// mustImportAndWipe imports without a power cut, and then wipes the card as a box in a circle does.
 func mustImportAndWipe(t *testing.T, m *fakeDevice) ImportResult {
 	t.Helper()
 	r, err := Import(m, m)

@@ -9,9 +9,10 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// The three files of cloud-init's NoCloud source, as Raspberry Pi Imager writes them
-// (init formats cloudinit and cloudinit-rpi; shapes seen in its customization
-// generator of 1.8 to 2.0.11) and as the cloud-init manual allows them.
+// This file parses the three files of cloud-init's NoCloud source, as Raspberry Pi Imager writes
+// them and as the cloud-init manual allows them. Imager writes them for the init formats cloudinit
+// and cloudinit-rpi. The layouts were taken from its customization generator in versions 1.8 to
+// 2.0.11.
 
 func readMetaData(b []byte, p *problemList) (s Seed) {
 	root := parseYAML(b, p)
@@ -33,7 +34,7 @@ func readUserData(b []byte, p *problemList) (s Seed) {
 	}
 	users, _ := root.get("users")
 	list := users.sequenceItems()
-	if one, ok := root.get("user"); ok { // as Imager writes it from 2.0.10 on
+	if one, ok := root.get("user"); ok { // Imager 2.0.10 and later write this form
 		list = append([]yamlNode{one}, list...)
 	}
 	for _, u := range list {
@@ -45,7 +46,7 @@ func readUserData(b []byte, p *problemList) (s Seed) {
 		if pw, ok := u.get("passwd"); ok {
 			p.add(Problem{Line: pw.Line, Code: CodePasswordHashIgnored})
 		}
-		break // the first one keeps the box
+		break // the first user becomes the keeper of the box
 	}
 	return s
 }
@@ -111,8 +112,8 @@ func readAccessPoint(ap yamlPair, source []byte, p *problemList) (w Wifi, ok boo
 	return w, true
 }
 
-// ssidBytes returns an SSID as the bytes that are on the air. Imager writes each
-// byte beyond ASCII as \xHH in a quoted key, which YAML reads as a code point.
+// ssidBytes returns an SSID as the raw bytes that the access point broadcasts. Imager writes each
+// non-ASCII byte as \xHH in a quoted key, which YAML interprets as a code point.
 func ssidBytes(key yamlNode, source []byte) string {
 	if key.Style&yaml.DoubleQuotedStyle == 0 || !strings.Contains(lineAt(source, key.Line), `\x`) {
 		return key.Value
@@ -136,13 +137,14 @@ func lineAt(b []byte, n int) string {
 	return ""
 }
 
-// boxNameFromHostname reads a host name as the name of a box: its first label.
+// boxNameFromHostname converts a host name to a box name by taking its first label.
 func boxNameFromHostname(s string) (string, ProblemCode) {
 	s, _, _ = strings.Cut(s, ".")
 	return checkName(s)
 }
 
-// parseField reads a text by its rule, as tomlTable.text does.
+// parseField validates a value with check and stores the result in *to, like tomlTable.takeString.
+// It reports whether a value was stored, and records a problem if the value is invalid.
 func (p *problemList) parseField(line int, field, value string, check func(string) (string, ProblemCode), to *string) bool {
 	if value == "" {
 		return false
@@ -156,9 +158,9 @@ func (p *problemList) parseField(line int, field, value string, check func(strin
 	return true
 }
 
-// yamlNode is a node that may be missing, so that a path can be followed without
-// asking at each step. Nodes are walked rather than decoded: order stays, an SSID
-// such as 1234 or "yes" stays a text, and nothing expands aliases.
+// yamlNode is a YAML node that may be absent, so that a path can be followed without a check at
+// each step. The parser walks the nodes instead of decoding them. This preserves their order, keeps
+// an SSID such as 1234 or "yes" a string, and never expands aliases.
 type yamlNode struct{ *yaml.Node }
 
 type yamlPair struct{ key, value yamlNode }
@@ -174,7 +176,7 @@ func parseYAML(b []byte, p *problemList) yamlNode {
 		return yamlNode{}
 	}
 	if len(doc.Content) == 0 {
-		return yamlNode{} // empty, or comments only
+		return yamlNode{} // the file is empty or has only comments
 	}
 	root := yamlNode{doc.Content[0]}
 	if root.Kind != yaml.MappingNode {
@@ -184,7 +186,7 @@ func parseYAML(b []byte, p *problemList) yamlNode {
 	return root
 }
 
-// get returns the value of a key; of a key that stands twice, the last one.
+// get returns the value of a key in a mapping. If the key occurs twice, the last value wins.
 func (n yamlNode) get(key string) (v yamlNode, ok bool) {
 	for _, pair := range n.mappingPairs() {
 		if pair.key.Value == key {
@@ -194,7 +196,7 @@ func (n yamlNode) get(key string) (v yamlNode, ok bool) {
 	return v, ok
 }
 
-// getScalar is get for a single value.
+// getScalar is like get, but returns only a scalar value that is not null.
 func (n yamlNode) getScalar(key string) (yamlNode, bool) {
 	v, ok := n.get(key)
 	if !ok || v.Kind != yaml.ScalarNode || v.Tag == "!!null" {

@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// cmdlineFile is the kernel's command line on a Raspberry Pi.
+// cmdlineFile is the file that holds the kernel command line on a Raspberry Pi.
 const cmdlineFile = "cmdline.txt"
 
-// cmdlineCountry returns the country of the radio that Imager writes into the
-// kernel's command line when no Wi-Fi is set; empty when there is none.
+// cmdlineCountry returns the Wi-Fi regulatory country from a kernel command line, or "" if there is
+// none. Imager writes the country there if no Wi-Fi network is configured.
 func cmdlineCountry(b []byte) string {
 	for _, word := range strings.Fields(string(b)) {
 		if v, ok := strings.CutPrefix(word, "cfg80211.ieee80211_regdom="); ok {
@@ -20,7 +20,7 @@ func cmdlineCountry(b []byte) string {
 	return ""
 }
 
-// readCmdlineCountry takes the country from the command line where nothing else names one.
+// readCmdlineCountry takes the country from the kernel command line if no other file has set one.
 func (im *importer) readCmdlineCountry() {
 	name := im.cmdlineFileName()
 	if name == "" || im.result.Seed.Country != "" {
@@ -31,9 +31,9 @@ func (im *importer) readCmdlineCountry() {
 	}
 }
 
-// restoreCmdlineNewline gives the command line the newline at its end that Imager takes away
-// and that the tools which switch between two systems look for. It only appends one
-// byte: a torn write leaves a line that starts the box as before.
+// restoreCmdlineNewline restores the trailing newline of the kernel command line. Imager removes
+// the newline, but the tools that switch between the two system partitions expect it. The method
+// appends only one byte, so a torn write leaves a line that boots the box as before.
 func (im *importer) restoreCmdlineNewline() {
 	name := im.cmdlineFileName()
 	if name == "" {
@@ -53,6 +53,8 @@ func (im *importer) restoreCmdlineNewline() {
 	}
 }
 
+// cmdlineFileName returns the name under which the card stores cmdline.txt, or "" if the file is
+// missing.
 func (im *importer) cmdlineFileName() string {
 	for _, name := range im.fileNames {
 		if strings.EqualFold(name, cmdlineFile) {

@@ -9,13 +9,13 @@ import (
 	"redhen/provision/atomicfile"
 )
 
-// DirVolume is a mounted FAT partition, or any folder, as a Folder. Links that lead out of
-// it are not followed.
+// DirVolume implements Volume for a mounted FAT partition or any other directory. It does not
+// follow symbolic links that lead out of the directory.
 type DirVolume string
 
 var _ Volume = DirVolume("")
 
-// ListFiles implements Folder.
+// ListFiles implements Volume.
 func (d DirVolume) ListFiles() (names []string, err error) {
 	entries, err := os.ReadDir(string(d))
 	for _, e := range entries {
@@ -26,7 +26,7 @@ func (d DirVolume) ListFiles() (names []string, err error) {
 	return names, err
 }
 
-// Open implements Folder. A card that is write-protected is opened for reading.
+// Open implements Volume. If the card is write-protected, it opens the file read-only.
 func (d DirVolume) Open(name string) (File, error) {
 	root, err := os.OpenRoot(string(d))
 	if err != nil {
@@ -46,7 +46,7 @@ func (d DirVolume) Open(name string) (File, error) {
 	return dirFile{f}, nil
 }
 
-// Remove implements Folder.
+// Remove implements Volume.
 func (d DirVolume) Remove(name string) error {
 	root, err := os.OpenRoot(string(d))
 	if err != nil {
@@ -73,7 +73,7 @@ func (f dirFile) Size() (int64, error) {
 	return st.Size(), nil
 }
 
-// FileStore is a Store: a file that only its owner can read.
+// FileStore implements Store with a file at the given path that only its owner can read.
 type FileStore string
 
 var _ Store = FileStore("")

@@ -8,19 +8,21 @@ import (
 	"strings"
 )
 
-// identifyFile returns which of the known files one on the card is; empty for none.
+// identifyFile returns the name of the known file that a file on the card represents, or "" if it
+// represents none.
 func (im *importer) identifyFile(name string) string {
 	return canonicalFileName(name, func() []byte {
-		b, _, _ := readCardFile(im.card, name) // of one that cannot be read nothing is known
+		b, _, _ := readCardFile(im.card, name) // an unreadable file is treated as empty
 		return b
 	})
 }
 
-// canonicalFileName returns which of the known files one is that somebody saved under a name of their
-// own, or of their editor's: redhen.toml.txt, "redhen (1).toml"; empty for none. Settings
-// may have any name that ends in .toml, or none of ours, when they begin as Render does.
+// canonicalFileName returns the name of the known file that a file represents, or "" if it
+// represents none. A user or an editor may have saved the file under another name, such as
+// redhen.toml.txt or "redhen (1).toml". A settings file may have any name that ends in .toml. It
+// may also have an unrelated name if it starts with the header line that EncodeTOML writes.
 func canonicalFileName(name string, content func() []byte) string {
-	if strings.HasPrefix(name, ".") { // a Mac's notes about a file
+	if strings.HasPrefix(name, ".") { // a macOS metadata file
 		return ""
 	}
 	for _, s := range knownFormats() {
@@ -46,7 +48,8 @@ func canonicalFileName(name string, content func() []byte) string {
 	return ""
 }
 
-// fileNameStem is a name without what editors, browsers and file managers add to it.
+// fileNameStem returns a file name in lower case, without the prefixes and suffixes that editors,
+// browsers and file managers add.
 func fileNameStem(name string) string {
 	name = strings.ToLower(name)
 	for {

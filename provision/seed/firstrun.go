@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// readFirstRun finds the settings in the firstrun.sh of Imager 1.x: the arguments of
-// imager_custom and userconf, and, in scripts without them, the wpa_supplicant.conf
-// that the script would write. Nothing is run, and no variable is expanded.
+// readFirstRun extracts the settings from the firstrun.sh that Imager 1.x writes. It reads the
+// arguments of imager_custom and userconf. In scripts without them, it reads the
+// wpa_supplicant.conf that the script would write. It runs nothing and expands no variables.
 func readFirstRun(b []byte, p *problemList) (s Seed) {
 	lines := strings.Split(string(b), "\n")
 	var supplicant Wifi
@@ -69,7 +69,7 @@ func readScriptCommand(words []string, line int, s *Seed, p *problemList) {
 	}
 }
 
-// readSetWLAN reads "[-h] [-p] SSID KEY COUNTRY".
+// readSetWLAN parses the arguments "[-h] [-p] SSID KEY COUNTRY".
 func readSetWLAN(args []string, line int, s *Seed, p *problemList) {
 	var w Wifi
 	for len(args) > 0 && len(args[0]) == 2 && args[0][0] == '-' {
@@ -89,7 +89,7 @@ func readSetWLAN(args []string, line int, s *Seed, p *problemList) {
 	s.addWifi(w, p, line)
 }
 
-// readWPASupplicant reads the one network of a wpa_supplicant.conf as Imager writes it.
+// readWPASupplicant parses the single network in a wpa_supplicant.conf, as Imager writes it.
 func readWPASupplicant(lines []string) (w Wifi) {
 	var code ProblemCode
 	for _, line := range lines {
@@ -115,7 +115,8 @@ func readWPASupplicant(lines []string) (w Wifi) {
 	return w
 }
 
-// heredocDelimiter returns the word that ends the here-document which a command begins.
+// heredocDelimiter returns the delimiter of the here-document that a command starts, or "" if it
+// starts none.
 func heredocDelimiter(words []string) string {
 	for i, w := range words {
 		if end, ok := strings.CutPrefix(w, "<<"); ok {
@@ -128,8 +129,8 @@ func heredocDelimiter(words []string) string {
 	return ""
 }
 
-// splitShellWords splits one line as a POSIX shell does: blanks, quotes, backslashes,
-// comments. It returns false when a quote is still open at the end.
+// splitShellWords splits one line into words as a POSIX shell does, and handles blanks, quotes,
+// backslashes and comments. It returns false if a quote is still open at the end of the line.
 func splitShellWords(line string) (words []string, ok bool) {
 	var word strings.Builder
 	var quote rune

@@ -5,13 +5,15 @@ import (
 	"strings"
 )
 
-// ConsumeBoxResetFlag reports whether a card has a redhen-anew.txt, by which its keeper asks a damaged box to
-// begin anew, and removes it. With an error it may still be there.
+// ConsumeBoxResetFlag reports whether the card has a file redhen-anew.txt, and removes the file. A
+// keeper creates this file to reset a damaged box. If an error is returned, the file may still
+// exist.
 func ConsumeBoxResetFlag(card Volume) (present bool, err error) {
 	return consumeFlagFile(card, "redhenanew")
 }
 
-// ConsumeRestoredFlag is ConsumeBoxResetFlag for redhen-restored.txt, by which a keeper says that the card is an old copy.
+// ConsumeRestoredFlag is like [ConsumeBoxResetFlag] for the file redhen-restored.txt. A keeper
+// creates this file to report that the card was restored from an old copy.
 func ConsumeRestoredFlag(card Volume) (present bool, err error) {
 	return consumeFlagFile(card, "redhenrestored")
 }

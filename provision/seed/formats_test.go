@@ -37,7 +37,8 @@ func TestSecret_IsRedactedByFmt(t *testing.T) {
 	}
 }
 
-// One way that cannot be read costs neither the others nor the ticket.
+// TestRoutes_SkipInvalidEntries checks that an invalid route affects neither the other routes nor
+// the ticket.
 func TestRoutes_SkipInvalidEntries(t *testing.T) {
 	good := testGiftSeed(t).Routes[0].String()
 	for _, c := range []struct {
@@ -93,8 +94,8 @@ func TestNewWifi_ValidatesFields(t *testing.T) {
 	}
 }
 
-// The box's own network has a name that only its password decides, and a password that
-// every phone can type.
+// TestHotspot_SSIDAndPassword checks that the name of the box's own network depends only on its
+// password, and that the password can be typed on every phone.
 func TestHotspot_SSIDAndPassword(t *testing.T) {
 	a := Seed{HotspotPassword: NewHotspotPassword()}
 	if _, code := checkHotspotPassword(string(a.HotspotPassword)); code != "" || a.HotspotPassword == NewHotspotPassword() {
@@ -138,7 +139,7 @@ func TestMergeOver_PrefersNewerSettings(t *testing.T) {
 	}
 }
 
-// networkConfigWith is a network-config with one access point.
+// networkConfigWith returns a network-config file with the given access point entry.
 func networkConfigWith(ap string) string {
 	return "network:\n  wifis:\n    wlan0:\n      access-points:\n        " + strings.ReplaceAll(ap, "\n", "\n        ")
 }
@@ -291,7 +292,8 @@ func TestParseRedhenTOML_KeepsValidSettings(t *testing.T) {
 	}
 }
 
-// Each of these once kept a decoder busy for seconds or minutes.
+// TestParse_RejectsPathologicalInputQuickly checks inputs that can keep a decoder busy for seconds
+// or minutes.
 func TestParse_RejectsPathologicalInputQuickly(t *testing.T) { parsePathologicalInputs(t) }
 
 func BenchmarkNonsense(b *testing.B) {
@@ -333,7 +335,7 @@ func TestManifest_EncodesAndDecodes(t *testing.T) {
 	if err := json.Unmarshal(b, &m); err != nil || len(m.List) != 1 || len(m.Imager.Devices) != 4 {
 		t.Fatalf("%v: %s", err, b)
 	}
-	for _, key := range []string{ // required by Imager's schema, with init_format and devices
+	for _, key := range []string{ // Imager's schema requires these, as well as init_format and devices
 		"name", "description", "icon", "url", "extract_size", "extract_sha256", "image_download_size", "release_date", "devices",
 	} {
 		if _, ok := m.List[0][key]; !ok {

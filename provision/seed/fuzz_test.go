@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// fuzzParser checks of a reader: no panic, only fields that keep their rules, and a seed
-// that can be stored and read back.
+// fuzzParser checks that a parser does not panic, that it returns only valid fields, and that its
+// seed can be stored and read back.
 func fuzzParser(f *testing.F, file string, parse func([]byte) (Seed, []Problem)) {
 	paths, _ := filepath.Glob("testdata/cards/*/" + file)
 	for _, path := range paths {
@@ -50,7 +50,8 @@ func FuzzCmdlineCountry(f *testing.F) {
 	})
 }
 
-// Whatever is on a card, the second start finds nothing new and knows the same.
+// FuzzImport checks that, whatever the card contains, a second import finds nothing new and returns
+// the same seed.
 func FuzzImport(f *testing.F) {
 	f.Add(uint8(5), []byte("house = \"Mill\"\nbox = \"a\\tb\"\n"))
 	f.Add(uint8(6), []byte("Upstairs\npassword\n"))
@@ -68,7 +69,8 @@ func FuzzImport(f *testing.F) {
 	})
 }
 
-// FuzzReadManifest: what is read can be written, and read again as the same.
+// FuzzReadManifest checks that every manifest that can be decoded can be encoded again, and then
+// decodes to the same value.
 func FuzzReadManifest(f *testing.F) {
 	b, err := EncodeManifest(ImageInfo{Version: "1", URL: "file:///x.img.xz", Size: 2, DownloadSize: 1, SHA256: [32]byte{1}, DownloadSHA256: [32]byte{2}})
 	if err != nil {

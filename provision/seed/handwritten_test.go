@@ -11,12 +11,14 @@ import (
 	"golang.org/x/text/encoding/charmap"
 )
 
-// atticSeed is what each of the files in TestParseRedhenTOML_AcceptsHandwrittenVariants says.
+// atticSeed returns the seed that every input in TestParseRedhenTOML_AcceptsHandwrittenVariants
+// describes.
 func atticSeed() Seed {
 	return Seed{HouseName: "Mühle", KeeperLogin: "ann", Wifi: []Wifi{{SSID: "Attic", Passphrase: "correct horse"}}}
 }
 
-// Rule: what can be meant in one way is understood.
+// TestParseRedhenTOML_AcceptsHandwrittenVariants checks that the parser understands every input
+// that has only one possible meaning.
 func TestParseRedhenTOML_AcceptsHandwrittenVariants(t *testing.T) {
 	const plain = "house = \"Mühle\"\nkeeper = \"ann\"\n[[wifi]]\nssid = \"Attic\"\npassphrase = \"correct horse\"\n"
 	encodeAs := func(c *charmap.Charmap) string { s, _ := c.NewEncoder().String(plain); return s }
@@ -64,8 +66,9 @@ func TestParseRedhenTOML_AcceptsHandwrittenVariants(t *testing.T) {
 	}
 }
 
-// Rule: what may be meant in two ways costs its own line; a network with a password that is
-// not understood is never joined as an open one.
+// TestParseRedhenTOML_RejectsAmbiguousSecrets checks that an ambiguous line is dropped without
+// affecting the other lines. A network whose password is not understood must never be joined as an
+// open network.
 func TestParseRedhenTOML_RejectsAmbiguousSecrets(t *testing.T) {
 	for _, c := range []struct {
 		in   string
@@ -78,7 +81,7 @@ func TestParseRedhenTOML_RejectsAmbiguousSecrets(t *testing.T) {
 		{"[[wifi]]\nssid = \"Attic\"\npassphrase = correct #1 horse", CodeAmbiguousValue, 3},
 		{"[[wifi]]\nssid = \"Attic\"\npassphrase = \"correct horse", CodeAmbiguousValue, 3},
 		{"[[wifi]]\nssid = \"Attic\"\npassphrase = \"correct – horse\"", CodeTypographicCharacter, 3},
-		{"[[wifi]]\nssid = \"Attic\"\npassphrase = \"corre\xe8t horse\"", CodeAmbiguousValue, 3}, // è in Paris, č in Prague
+		{"[[wifi]]\nssid = \"Attic\"\npassphrase = \"corre\xe8t horse\"", CodeAmbiguousValue, 3}, // è in Windows-1252, č in Windows-1250
 		{"[[wifi]]\nssid = \"Attic\"\npassphrase = 12345678#9", CodeAmbiguousValue, 3},
 		{"[[wifi]]\nssid = \"Attic\"\npassphrase = \"\"correct horse\"\"", CodeAmbiguousValue, 3},
 		{"[[wifi]]\nssid = \"Attic\"\npassphrase = \"“correct horse”\"", CodeAmbiguousValue, 3},
@@ -99,7 +102,8 @@ func TestParseRedhenTOML_RejectsAmbiguousSecrets(t *testing.T) {
 	}
 }
 
-// Rule: the same holds for the file that has a Wi-Fi alone.
+// TestParseWifiText_HandlesHandwrittenVariants checks that the Wi-Fi text file follows the same
+// rules: unambiguous input is accepted, and ambiguous input is rejected.
 func TestParseWifiText_HandlesHandwrittenVariants(t *testing.T) {
 	for _, in := range []string{
 		"“Attic”\n\"correct horse\"", "Attic\nPassword: correct horse", "Name：Attic\nPassword：correct horse",
@@ -137,7 +141,8 @@ func TestParseRedhenTOML_DerivesLoginFromFullName(t *testing.T) {
 	}
 }
 
-// Rule: editors, browsers and file managers rename files, and gifts get names of their own.
+// TestImport_RecognizesRenamedFiles checks that settings are found under other file names. Editors,
+// browsers and file managers rename files, and users give the files of gifts their own names.
 func TestImport_RecognizesRenamedFiles(t *testing.T) {
 	const house = "house = \"Mill\"\n"
 	for name, want := range map[string]bool{
@@ -157,8 +162,8 @@ func TestImport_RecognizesRenamedFiles(t *testing.T) {
 	assertNoSecrets(t, m)
 }
 
-// Rule: a gift whose ticket or code cannot be read belongs to nobody who finds it, until
-// its file is corrected.
+// TestImport_BlocksClaimOfUnreadableGift checks that nobody can claim a gift whose ticket or claim
+// code is unreadable, until its file is corrected.
 func TestImport_BlocksClaimOfUnreadableGift(t *testing.T) {
 	intact := string(EncodeTOML(testGiftSeed(t)))
 	for name, in := range map[string]string{
@@ -184,7 +189,8 @@ func TestImport_BlocksClaimOfUnreadableGift(t *testing.T) {
 	}
 }
 
-// Rule: the files stay until the box is in a circle, or has run for a month.
+// TestRecordUptimeDay_WipesAfterMaxDays checks that the files stay on the card until the box is in
+// a circle or has run for a month.
 func TestRecordUptimeDay_WipesAfterMaxDays(t *testing.T) {
 	card := map[string]string{"redhen.toml": string(EncodeTOML(testGiftSeed(t))), "redhen-wifi.txt": "name: a\npassword: correct horse\ncolour: red"}
 	m := newFakeDevice(card)
@@ -209,7 +215,8 @@ func TestRecordUptimeDay_WipesAfterMaxDays(t *testing.T) {
 	}
 }
 
-// Imager 2.0.10 and later names the one user by itself.
+// TestParseUserData_ReadsSingleUserKey checks the single "user" key that Imager 2.0.10 and later
+// write instead of a list.
 func TestParseUserData_ReadsSingleUserKey(t *testing.T) {
 	s, problems := ParseUserData([]byte("#cloud-config\nhostname: oak\nuser:\n  name: bob\n  lock_passwd: false\n  passwd: \"$y$j9T$x\"\n  sudo: null\n"))
 	if s.KeeperLogin != "bob" || len(problems) != 1 || problems[0].Code != CodePasswordHashIgnored {

@@ -14,19 +14,20 @@ import (
 	"github.com/BurntSushi/toml"
 )
 
-// Volume is the FAT partition of a card: one flat folder. Names come back as they
-// are stored; a name in another case is another file here, whatever FAT thinks.
+// Volume is the FAT partition of an SD card, seen as one flat directory. File names are returned as
+// they are stored. This package treats names that differ in case as different files, even though
+// FAT does not.
 type Volume interface {
-	// ListFiles lists the plain files.
+	// ListFiles returns the names of the regular files.
 	ListFiles() ([]string, error)
-	// Open opens a file for reading and, where the card allows it, for writing.
+	// Open opens a file for reading, and also for writing if the card allows it.
 	Open(name string) (File, error)
-	// Remove removes a file; it is durable on return.
+	// Remove removes a file. The removal is durable when the method returns.
 	Remove(name string) error
 }
 
-// File is one open file of a Folder. A write is durable after Sync; until then a
-// power cut may keep any of its 512-byte sectors.
+// File is an open file on a Volume. A write is durable after Sync. Until then, a power cut may
+// preserve any subset of its 512-byte sectors.
 type File interface {
 	io.ReaderAt
 	io.WriterAt
@@ -36,38 +37,38 @@ type File interface {
 	Sync() error
 }
 
-// Store is the place on the data side, one file that only the box reads.
+// Store holds the imported settings in one file on the data partition, which only the box reads.
 type Store interface {
-	// Load returns the content, fs.ErrNotExist when there is none yet.
+	// Load returns the content, or fs.ErrNotExist if nothing has been saved yet.
 	Load() ([]byte, error)
-	// Save replaces the content, all or nothing, durable on return.
+	// Save replaces the content atomically. The content is durable when the method returns.
 	Save(content []byte) error
 }
 
-// ImportResult is what an import came to.
+// ImportResult is the outcome of an import.
 type ImportResult struct {
-	Seed     Seed     // all that is known now: what was stored, and over it what the card says
-	NewFiles []string // files that were taken over by this import
+	Seed     Seed     // the stored settings, overridden by those on the card
+	NewFiles []string // files that this import read settings from for the first time
 	Problems []Problem
 }
 
-// Load returns the stored seed; of a box that never had one, an empty seed. With an
-// error, as much as could be read.
+// Load returns the stored seed, or an empty seed if the box never had one. If it returns an error,
+// it also returns whatever it could read.
 func Load(data Store) (Seed, error) {
 	r, _, err := loadRecord(data)
 	return r.Seed, err
 }
 
-// Save stores a seed. The appliance clears so what it has used up, such as the
-// ticket; one caller at a time, and not during Import.
+// Save stores a seed. The appliance calls it to clear settings that it has consumed, such as the
+// ticket. It must not run concurrently with itself or with Import.
 func Save(data Store, s Seed) error {
-	r, _, _ := loadRecord(data) // what cannot be read is replaced
+	r, _, _ := loadRecord(data) // an unreadable record is replaced
 	r.Seed = s
 	return data.Save(encodeRecord(r))
 }
 
-// ImportWifiFromUSB takes over the Wi-Fi networks of a redhen-wifi.txt on a USB stick. The
-// stick is never written to, and nothing else on it is read.
+// ImportWifiFromUSB imports the Wi-Fi networks from a redhen-wifi.txt on a USB stick. It never
+// writes to the stick, and imports nothing else from it.
 func ImportWifiFromUSB(stick Volume, data Store) (ImportResult, error) {
 	im := &importer{card: stick, dataStore: data}
 	im.loadStored()
@@ -76,16 +77,18 @@ func ImportWifiFromUSB(stick Volume, data Store) (ImportResult, error) {
 	return im.result, err
 }
 
-// Import takes over what a card says, once: it reads every known file, merges them
-// (see sources for the order) over what is stored, and stores the result. The files stay,
-// so that a wrong letter can be corrected on the card, until Wipe or Age takes their
-// secrets away; a file that was changed is read again. A request is removed at once.
+// Import imports the settings on a card, each file only once. It reads every known file, merges the
+// files over the stored seed in the order of knownFormats, and stores the result.
 //
-// A power cut at any moment leaves either the files as they were or the stored seed,
-// and the next Import finishes.
+// The files stay on the card, so that a user can correct a typo there, until [WipeSecrets] or
+// [RecordUptimeDay] removes their secrets. A file that has changed is imported again. A request
+// file is removed immediately.
 //
-// The result is usable even with an error; the error means that nothing could be
-// stored, and then nothing was removed.
+// A power cut at any moment leaves either the original files or the stored seed, and the next
+// Import completes the work.
+//
+// The result is usable even if an error is returned. An error means that nothing could be stored,
+// in which case nothing was removed from the card.
 func Import(card Volume, data Store) (ImportResult, error) {
 	im := &importer{card: card, dataStore: data}
 	im.loadStored()
@@ -105,10 +108,12 @@ func Import(card Volume, data Store) (ImportResult, error) {
 	return im.result, nil
 }
 
-// WipeSecrets takes the secrets from the files that were taken over: they are overwritten, and
-// what stays is a file that says what was taken over. What flash memory keeps of overwritten
-// sectors internally is beyond anyone's reach from here. Without all, a file that was not
-// understood whole stays as it is, for the person to correct.
+// WipeSecrets removes the secrets from the files that have been imported. It overwrites each file
+// and leaves a summary of the imported settings in its place. It cannot erase the copies of
+// overwritten sectors that flash memory retains internally.
+//
+// Unless all is set, a file that was not fully understood is left unchanged, so that the user can
+// correct it.
 func WipeSecrets(card Volume, data Store, all bool) []Problem {
 	im := &importer{card: card, dataStore: data}
 	im.loadStored()
@@ -116,15 +121,17 @@ func WipeSecrets(card Volume, data Store, all bool) []Problem {
 		return im.result.Problems
 	}
 	im.result.Seed, im.result.Problems = im.stored.Seed, nil
-	im.files = slices.DeleteFunc(im.files, func(f *cardFile) bool { return f.state == fileNew }) // waits for the next start
+	im.files = slices.DeleteFunc(im.files, func(f *cardFile) bool { return f.state == fileNew }) // new files are imported at the next boot
 	im.wipeFiles(func(f *cardFile) bool { return all || !f.skipWipe })
 	return im.result.Problems
 }
 
-// MaxDaysBeforeWipe is how many days a box runs before it wipes a card although it is in no circle.
+// MaxDaysBeforeWipe is the number of days that a box runs before it wipes the card even though it
+// is not in a circle.
 const MaxDaysBeforeWipe = 30
 
-// RecordUptimeDay tells that the box has run for another day.
+// RecordUptimeDay records that the box has run for another day. After MaxDaysBeforeWipe days, it
+// wipes the secrets from the card.
 func RecordUptimeDay(card Volume, data Store) []Problem {
 	r, _, err := loadRecord(data)
 	if err != nil || len(r.fileChecksums) == 0 {
@@ -133,42 +140,44 @@ func RecordUptimeDay(card Volume, data Store) []Problem {
 	if r.daysSinceImport++; r.daysSinceImport >= MaxDaysBeforeWipe {
 		return WipeSecrets(card, data, true)
 	}
-	data.Save(encodeRecord(r)) // else the day counts at another time
+	data.Save(encodeRecord(r)) // if this fails, the wipe is only delayed
 	return nil
 }
 
+// importer holds the state of one import or wipe.
 type importer struct {
 	card               Volume
 	dataStore          Store
 	fileNames          []string
-	canonicalNames     map[string]string // by name: which of the known files it is
+	canonicalNames     map[string]string // maps a file name to the known file that it represents
 	stored             storedRecord
-	storedBytes        []byte // of old
+	storedBytes        []byte // the encoded form of stored
 	files              []*cardFile
-	unreadable         []string // files that could not be read this time
-	newSettings        Seed     // of all new files together
-	hasNewSettingsFile bool     // a redhen.toml is among them
+	unreadable         []string // files that could not be read in this run
+	newSettings        Seed     // the merged settings of all new files
+	hasNewSettingsFile bool     // a redhen.toml is among the new files
 	result             ImportResult
 }
 
-// cardFile is a file on the card that has something for us.
+// cardFile is a file on the card that contains settings or a request.
 type cardFile struct {
 	fileFormat
-	name     string // as stored
+	name     string // as stored on the card
 	size     int64
-	checksum string // SHA-256 of the content in hex
+	checksum string // SHA-256 of the content, in hex
 	state    fileState
 	seed     Seed
-	skipWipe bool // not understood whole, for the person to correct, or too short for a secret
+	skipWipe bool // not fully understood, so left for correction; or too short to hold a secret
 	content  []byte
 }
 
+// fileState says how far a file on the card has been processed.
 type fileState uint8
 
 const (
-	fileNew             fileState = iota // to be taken over
-	fileImported                         // taken over before, but could not be wiped, or is kept
-	fileWipeInterrupted                  // taken over, wiping was cut short
+	fileNew             fileState = iota // not yet imported
+	fileImported                         // already imported, but retained or impossible to wipe
+	fileWipeInterrupted                  // already imported, but its wipe was interrupted
 )
 
 func loadRecord(data Store) (r storedRecord, raw []byte, err error) {
@@ -197,8 +206,8 @@ func (im *importer) loadStored() {
 
 func (im *importer) addProblems(p ...Problem) { im.result.Problems = append(im.result.Problems, p...) }
 
-// scanCard reads the wanted files and merges what is new. It returns false when there is
-// no telling what is on the card.
+// scanCard reads the files whose format want selects, and merges the new ones. It returns false if
+// the card's files cannot be listed.
 func (im *importer) scanCard(want func(fileFormat) bool) bool {
 	var err error
 	if im.fileNames, err = im.card.ListFiles(); err != nil {
@@ -217,12 +226,13 @@ func (im *importer) scanCard(want func(fileFormat) bool) bool {
 		}
 	}
 	im.result.Seed = im.newSettings.MergeOver(im.stored.Seed)
-	if im.hasNewSettingsFile { // the last word on whose the box is
+	if im.hasNewSettingsFile { // redhen.toml has the final say on whether the box can be claimed
 		im.result.Seed.ClaimBlocked = im.newSettings.ClaimBlocked
 	}
 	return true
 }
 
+// processFile reads one file, determines its state, and merges its settings if the file is new.
 func (im *importer) processFile(src fileFormat, name string) {
 	content, size, err := readCardFile(im.card, name)
 	if err != nil {
@@ -263,14 +273,16 @@ func (im *importer) processFile(src fileFormat, name string) {
 	}
 }
 
-// blockClaimIfSettings keeps a box from being claimed whose settings nobody can read: it may be a gift.
+// blockClaimIfSettings is called for an unreadable file. If the file is redhen.toml, it prevents
+// the box from being claimed, because the box may be a gift.
 func (im *importer) blockClaimIfSettings(src fileFormat) {
 	if src.name == settingsFile {
 		im.newSettings.ClaimBlocked = im.stored.ClaimHash == ""
 	}
 }
 
-// readCardFile returns the content, of a larger file only so much that plain refuses it.
+// readCardFile returns the content and the size of a file. Of an oversized file, it reads just
+// enough for normalizeText to reject it.
 func readCardFile(card Volume, name string) (b []byte, size int64, err error) {
 	f, err := card.Open(name)
 	if err != nil {
@@ -293,7 +305,8 @@ func sha256Hex(b []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// reportUnknownFiles tells of files that look as if they were meant for us.
+// reportUnknownFiles reports unrecognized files whose names suggest that they were meant as
+// settings.
 func (im *importer) reportUnknownFiles() {
 	for _, name := range im.fileNames {
 		lower := strings.ToLower(name)
@@ -304,7 +317,8 @@ func (im *importer) reportUnknownFiles() {
 	}
 }
 
-// unwipedChecksums returns what the store has to remember while files are being wiped.
+// unwipedChecksums returns the checksums, by file name, that the store must remember until the
+// files are wiped.
 func (im *importer) unwipedChecksums() map[string]string {
 	checksums := map[string]string{}
 	for _, f := range im.files {
@@ -320,7 +334,7 @@ func (im *importer) unwipedChecksums() map[string]string {
 	return checksums
 }
 
-// saveRecord writes the record if it differs from the stored one.
+// saveRecord writes the record to the store if it differs from the stored record.
 func (im *importer) saveRecord(checksums map[string]string) error {
 	if checksums == nil {
 		checksums = im.stored.fileChecksums
@@ -340,8 +354,8 @@ func (im *importer) saveRecord(checksums map[string]string) error {
 	return nil
 }
 
-// wipeFiles removes the secrets from what was taken over, and then forgets the files: the
-// same file put there again is read again.
+// wipeFiles removes the secrets from the imported files that shouldWipe selects, and then forgets
+// their checksums. If the same file is put on the card again, it is imported again.
 func (im *importer) wipeFiles(shouldWipe func(*cardFile) bool) {
 	checksums := im.unwipedChecksums()
 	for _, f := range im.files {

@@ -58,8 +58,9 @@ func testGiftSeed(t testing.TB) Seed {
 	}
 }
 
-// The folders are cards as the tools and people write them; the .want files say what
-// becomes of each: the seed, the problems, and what is on the card afterwards.
+// TestImport_GoldenCards imports each directory in testdata/cards, which holds a card as tools and
+// users write it. The matching .want file gives the expected seed, the problems, and the content of
+// the card afterwards.
 func TestImport_GoldenCards(t *testing.T) {
 	dirs, err := filepath.Glob("testdata/cards/*")
 	if err != nil || len(dirs) < 9 {
@@ -183,7 +184,8 @@ func TestImport_MergesAllFilesAndWipes(t *testing.T) {
 	}
 }
 
-// Power goes at each single write; every sector that was not synced is old or new.
+// TestImport_SurvivesPowerCutAtEveryWrite cuts the power at each write in turn. Every sector that
+// was not synced keeps either its old or its new content.
 func TestImport_SurvivesPowerCutAtEveryWrite(t *testing.T) {
 	card := testGiftCardFiles(t)
 	uninterrupted := newFakeDevice(card)
@@ -197,7 +199,7 @@ func TestImport_SurvivesPowerCutAtEveryWrite(t *testing.T) {
 			m := newFakeDevice(card)
 			m.rng = rand.New(rand.NewPCG(uint64(cut), s))
 			m.powerCutAtOp = cut
-			Import(m, m) // ends with the power
+			Import(m, m) // runs until the power is cut
 			WipeSecrets(m, m, false)
 			m.restart()
 			if m.stored == nil {
@@ -207,7 +209,7 @@ func TestImport_SurvivesPowerCutAtEveryWrite(t *testing.T) {
 			} else if got, err := Load(m); err != nil || !got.Equal(want) {
 				t.Fatalf("cut %d: stored %v, %v", cut, got, err)
 			}
-			for range 1 + s%3 { // and again at other moments
+			for range 1 + s%3 { // cut the power again at other points
 				m.powerCutAtOp = 1 + m.rng.IntN(steps)
 				Import(m, m)
 				WipeSecrets(m, m, false)
@@ -222,7 +224,8 @@ func TestImport_SurvivesPowerCutAtEveryWrite(t *testing.T) {
 	}
 }
 
-// What is used up stays used up, even on a card that cannot be written.
+// TestImport_WriteProtectedCardIsImportedOnce checks that settings that have been consumed are not
+// imported again, even from a write-protected card.
 func TestImport_WriteProtectedCardIsImportedOnce(t *testing.T) {
 	m := newFakeDevice(testGiftCardFiles(t))
 	m.writeProtected = true
@@ -249,7 +252,8 @@ func TestImport_WriteProtectedCardIsImportedOnce(t *testing.T) {
 	}
 }
 
-// What was heard is not forgotten because the card cannot be read for once.
+// TestImport_SurvivesTransientReadError checks that the box still remembers which files it has
+// imported after a temporary failure to read the card.
 func TestImport_SurvivesTransientReadError(t *testing.T) {
 	m := newFakeDevice(testGiftCardFiles(t))
 	m.writeProtected = true

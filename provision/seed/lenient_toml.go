@@ -10,30 +10,32 @@ import (
 	"github.com/BurntSushi/toml"
 )
 
-// A settings file is TOML, and people type it: without a quotation mark, with those that
-// an editor made of them, with a colon for the equals sign. So it is read line by line,
-// each value by the TOML library, and what the library refuses as it can only be meant.
-// A line that is not understood costs itself alone.
+// A settings file is TOML, but users type it by hand. They omit quotation marks, their editors
+// insert typographic ones, and they write a colon for the equals sign. The parser therefore reads
+// the file line by line. It passes each value to the TOML library, and interprets a value that the
+// library rejects in the only way that the value can be meant. A line that is not understood does
+// not affect the other lines.
 
-// tomlValue is one value of a file.
+// tomlValue is one value in a settings file.
 type tomlValue struct {
-	composite any    // a list or a table; nil for a single value
-	text      string // a single value, as it was typed
+	composite any    // a list or a table; nil for a scalar
+	text      string // a scalar, as it was typed
 	line      int
-	ambiguous bool // another text may be meant as well
-	missing   bool // nothing stands behind the equals sign
+	ambiguous bool // the user may have meant a different text
+	missing   bool // nothing follows the equals sign
 }
 
-// lenientParser reads a file into tables.
+// lenientParser parses a hand-written TOML file into tables.
 type lenientParser struct {
 	lines      []string
 	problems   *problemList
-	useAliases bool // the words are those of redhen.toml, in any of their spellings
+	useAliases bool // match keys against the aliases of the redhen.toml keys
 	root       *tomlTable
-	current    *tomlTable // where the next line belongs
+	current    *tomlTable // the table that the next line belongs to
 }
 
-// parseLenientTOML reads a file. With known, keys of redhen.toml are found by what people call them.
+// parseLenientTOML parses a file and returns its root table. If useAliases is set, it also
+// recognizes the keys of redhen.toml under the other names that users give them.
 func parseLenientTOML(b []byte, p *problemList, useAliases bool) (*tomlTable, bool) {
 	if line := findExcessiveNesting(b); line > 0 {
 		p.addLostSetting(Problem{Line: line, Code: CodeNestedTooDeeply})
@@ -47,11 +49,12 @@ func parseLenientTOML(b []byte, p *problemList, useAliases bool) (*tomlTable, bo
 	return r.root, true
 }
 
-// parseEntry reads what begins in a line, and returns how many lines that took.
+// parseEntry parses the entry that starts at line index i, and returns the number of lines that it
+// consumed.
 func (r *lenientParser) parseEntry(i int) (consumed int) {
-	line := trimBlanks(strings.TrimLeft(r.lines[i], "> ")) // as a mail quotes
+	line := trimBlanks(strings.TrimLeft(r.lines[i], "> ")) // strip email quoting
 	switch {
-	case strings.HasPrefix(line, settingsHeader) && strings.Contains(line, "="): // the ends of all lines were lost
+	case strings.HasPrefix(line, settingsHeader) && strings.Contains(line, "="): // the file has lost all its line breaks
 		r.reportBadLine(line, i+1)
 		return 1
 	case line == "" || line[0] == ';' || strings.HasPrefix(line, "#") || strings.HasPrefix(line, "//") || strings.HasPrefix(line, "```") || strings.Trim(line, "{},;") == "":
@@ -80,30 +83,30 @@ func (r *lenientParser) parseEntry(i int) (consumed int) {
 	return consumed
 }
 
-// reportBadLine notes a line that is not understood.
+// reportBadLine records a line that is not understood.
 func (r *lenientParser) reportBadLine(line string, number int) {
 	r.current.hasBadLine = true
 	r.root.badLineHasToken = r.root.badLineHasToken || slices.ContainsFunc(strings.Fields(line), looksLikeToken)
 	r.problems.addLostSetting(Problem{Line: number, Code: CodeInvalidTOMLLine})
 }
 
-// isQuotedValue reports whether a line is a text between quotation marks, or a list of such.
+// isQuotedValue reports whether a line is a quoted string or a list of quoted strings.
 func isQuotedValue(line string) bool {
 	var doc map[string]any
 	return strings.HasPrefix(strings.TrimPrefix(line, "["), `"`) && toml.Unmarshal([]byte("x = "+line), &doc) == nil
 }
 
-// containsPasswordSetting reports whether a value goes on with the setting of a password.
+// containsPasswordSetting reports whether a value runs on into a password setting on the same line.
 func containsPasswordSetting(value string) bool {
 	before, _, found := strings.Cut(strings.ReplaceAll(value, "=", ":"), ":")
 	words := strings.Fields(before)
 	return found && len(words) > 1 && wifiKeyAliases()[normalizeKey(words[len(words)-1])] == "passphrase"
 }
 
-// splitKeyValue parts a line at its first equals sign or colon.
+// splitKeyValue splits a line at its first equals sign or colon.
 func splitKeyValue(line string) (key, value string, ok bool) {
 	quoted := 0
-	if line[0] == '"' || line[0] == '\'' { // a name of a file may hold any sign
+	if line[0] == '"' || line[0] == '\'' { // a quoted key is a file name, which may contain any character
 		quoted = 1 + max(0, strings.IndexByte(line[1:], line[0]))
 	}
 	at := strings.IndexAny(line[quoted:], "=:")
@@ -115,17 +118,18 @@ func splitKeyValue(line string) (key, value string, ok bool) {
 	return key, trimBlanks(strings.TrimPrefix(line[at+1:], "=")), key != ""
 }
 
-// maxValueLines bounds how many lines one value may have.
+// maxValueLines limits the number of lines that one value may span.
 const maxValueLines = 40
 
-// joinMultilineValue joins the lines of a value that goes over several: a list, or a text between
-// three quotation marks. One without an end is the line alone.
+// joinMultilineValue joins the lines of a multi-line value, which is a list or a triple-quoted
+// string. It returns the value and its number of lines. If the value is not terminated, only its
+// first line is used.
 func (r *lenientParser) joinMultilineValue(i int, raw string) (string, int) {
 	isTerminated := func(s string) bool {
 		return strings.Count(s, "[")+strings.Count(s, "{") <= strings.Count(s, "]")+strings.Count(s, "}")
 	}
 	switch {
-	case raw == "" && i+1 < len(r.lines) && isQuotedValue(trimBlanks(r.lines[i+1])): // a mail has broken a long line
+	case raw == "" && i+1 < len(r.lines) && isQuotedValue(trimBlanks(r.lines[i+1])): // an email client has wrapped a long line
 		return trimBlanks(r.lines[i+1]), 2
 	case raw == "":
 		return raw, 1
@@ -147,7 +151,7 @@ func (r *lenientParser) joinMultilineValue(i int, raw string) (string, int) {
 	return raw, 1
 }
 
-// parseValue reads what stands behind the equals sign.
+// parseValue parses the text after the equals sign.
 func parseValue(raw string) (v tomlValue) {
 	if raw == "" || raw[0] == '#' {
 		return tomlValue{missing: true}
@@ -163,21 +167,22 @@ func parseValue(raw string) (v tomlValue) {
 		v.composite = x
 	case string:
 		if v.text = x; strings.ContainsAny(x, escapedControlChars) && !strings.Contains(raw, "\n") {
-			v.text, _ = parseMalformedString(raw) // the backslash of "my\new" is a part of it: nothing here has two lines
+			v.text, _ = parseMalformedString(raw) // the backslash in "my\new" is literal, since no setting has two lines
 		}
-	default: // a number, a day: a password may look so
+	default: // a number or a date; a password may look like one
 		v.text, _, _ = strings.Cut(raw, "#")
-		v.ambiguous = v.text != raw && v.text == trimBlanks(v.text) // a remark stands apart
+		v.ambiguous = v.text != raw && v.text == trimBlanks(v.text) // a real comment is preceded by a space
 		v.text = trimBlanks(v.text)
 	}
 	return v
 }
 
-// escapedControlChars are what TOML makes of \b, \t, \n, \f and \r.
+// escapedControlChars are the characters that TOML produces for the escapes \b, \t, \n, \f and \r.
 const escapedControlChars = "\b\t\n\f\r"
 
-// parseMalformedString reads a text that is no TOML: between quotation marks of any kind, or without. It
-// is unsure where a mark is alone, and where a # may begin a remark or be a part of it.
+// parseMalformedString interprets a string that is not valid TOML. The string may be enclosed in
+// any kind of quotation marks, or in none. The result is ambiguous if a quotation mark is
+// unmatched, or if a # could either start a comment or be part of the string.
 func parseMalformedString(raw string) (text string, ambiguous bool) {
 	s := strings.TrimRightFunc(raw, func(r rune) bool { return isBlank(r) || r == ',' || r == ';' })
 	first, size := utf8.DecodeRuneInString(s)
@@ -193,7 +198,7 @@ func parseMalformedString(raw string) (text string, ambiguous bool) {
 	for i, r := range s {
 		rest := trimBlanks(s[i+utf8.RuneLen(r):])
 		if isQuote(r) && (rest == "" || rest[0] == '#') {
-			if strings.ContainsRune("«»‹›", first) || strings.ContainsRune("«»‹›", r) { // they stand apart from the text
+			if strings.ContainsRune("«»‹›", first) || strings.ContainsRune("«»‹›", r) { // guillemets are separated from the text by spaces
 				return trimBlanks(s[:i]), false
 			}
 			return s[:i], strings.Contains(s[:i], `\\`) || strings.Contains(s[:i], `\"`)
@@ -202,19 +207,20 @@ func parseMalformedString(raw string) (text string, ambiguous bool) {
 	return trimBlanks(s), true
 }
 
-// isQuote tells the quotation marks of all editors.
+// isQuote reports whether r is a quotation mark of any kind that editors produce.
 func isQuote(r rune) bool {
 	return strings.ContainsRune("\"'`´“”„‟«»‹›‘’‚‛″′＂", r)
 }
 
-// isBlank tells what nobody sees.
+// isBlank reports whether r is white space or an invisible format character.
 func isBlank(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) }
 
 func trimBlanks(s string) string { return strings.TrimFunc(s, isBlank) }
 
-// findExcessiveNesting returns the line where a file nests deeper than any settings file does, 0
-// for none: on 64 KiB of opened braces the decoder would work for minutes. Comments
-// apart it does not look at quotes: no honest value is full of brackets or dots either.
+// findExcessiveNesting returns the number of the line at which a file nests deeper than any
+// settings file does, or 0 if there is no such line. The TOML decoder would need minutes for 64 KiB
+// of opening braces. The check skips comments but ignores quoting, because no legitimate value is
+// full of brackets or dots either.
 func findExcessiveNesting(b []byte) int {
 	const maxDepth, maxDots = 30, 80
 	depth, n := 0, 0

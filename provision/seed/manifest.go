@@ -10,18 +10,19 @@ import (
 	"time"
 )
 
-// ManifestExt ends the name of a file that opens Raspberry Pi Imager 2 by a double click.
+// ManifestExt is the extension of a manifest file. Double-clicking such a file opens Raspberry Pi
+// Imager 2.
 const ManifestExt = ".rpi-imager-manifest"
 
-// ImageInfo is what Imager has to know of an image for Raspberry Pis.
+// ImageInfo holds what Raspberry Pi Imager needs to know about a disk image.
 type ImageInfo struct {
-	Version        string // of redhen, for people
-	House          string // whose card it becomes, for people; may be empty
-	URL            string // http, https or file; names the compressed image (.img.xz)
-	IconURL        string // URL of a picture, may be empty
-	Size           int64  // bytes of the image as it is written to the card
+	Version        string // the redhen version, for display
+	House          string // the house that the card is for, for display; may be empty
+	URL            string // http, https or file URL of the compressed image (.img.xz)
+	IconURL        string // may be empty
+	Size           int64  // size in bytes of the uncompressed image
 	SHA256         [32]byte
-	DownloadSize   int64 // bytes of what URL names
+	DownloadSize   int64 // size in bytes of the file at URL
 	DownloadSHA256 [32]byte
 	Released       time.Time
 }
@@ -55,9 +56,9 @@ type manifestOSEntry struct {
 	Architecture   string   `json:"architecture"`
 }
 
-// EncodeManifest returns the file that makes Imager offer the image, for each Raspberry Pi
-// that it runs on, and ask for Wi-Fi and name. It carries no seed: Imager writes its own
-// answers to the card, in the format that both 1.x and 2.x know (cloudinit).
+// EncodeManifest returns a manifest that makes Imager offer the image for every supported Raspberry
+// Pi model, and ask for the Wi-Fi settings and a name. The manifest contains no seed. Imager writes
+// the user's answers to the card itself, in the cloudinit format, which both 1.x and 2.x support.
 func EncodeManifest(img ImageInfo) ([]byte, error) {
 	u, err := url.Parse(img.URL)
 	switch {
@@ -91,16 +92,16 @@ func EncodeManifest(img ImageInfo) ([]byte, error) {
 	return append(b, '\n'), err
 }
 
-// ImagerLink returns the link that opens Imager with the manifest at an http or https address.
+// ImagerLink returns a link that opens Imager with the manifest at the given http or https URL.
 func ImagerLink(manifestURL string) string {
 	return "rpi-imager://open?repo=" + url.QueryEscape(manifestURL)
 }
 
-// maxManifestSize bounds what DecodeManifest reads, in bytes.
+// maxManifestSize is the size in bytes of the largest manifest that DecodeManifest accepts.
 const maxManifestSize = 64 << 10
 
-// DecodeManifest reads what Manifest wrote: the image, but for the house. The error says
-// that it is something else.
+// DecodeManifest parses a manifest that [EncodeManifest] wrote, and returns the image without its
+// House. It returns an error for any other input.
 func DecodeManifest(b []byte) (ImageInfo, error) {
 	var m imagerManifest
 	if len(b) > maxManifestSize {

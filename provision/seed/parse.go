@@ -10,16 +10,16 @@ import (
 	"redhen/provision/text/charset"
 )
 
-// fileFormat is one file that a card may carry.
+// fileFormat describes one kind of file that a card may contain, and how to parse it.
 type fileFormat struct {
 	name      string
 	read      func([]byte, *problemList) Seed
-	isRequest bool // a request, not a setting: the file is removed when it was taken over
+	isRequest bool // the file is a request, not a setting, and is removed after import
 }
 
-// knownFormats lists the files from the weakest to the strongest: what a later one says
-// holds. Ours stand above Imager's, which stand in the order of their age, and
-// what repairs a box later stands above what founded it.
+// knownFormats lists the known files in order of increasing precedence, so a later file overrides
+// an earlier one. The files of Imager come first, from the oldest format to the newest. The files
+// of redhen follow, and those that repair a box override the one that set it up.
 func knownFormats() []fileFormat {
 	return []fileFormat{
 		{name: "firstrun.sh", read: readFirstRun},
@@ -33,8 +33,8 @@ func knownFormats() []fileFormat {
 	}
 }
 
-// Parse reads a file as a box does that finds it on its card; one of a name that says
-// nothing is read as a redhen.toml.
+// Parse parses a file as a box does when it finds the file on its card. A file with an unrecognized
+// name is parsed as a redhen.toml.
 func Parse(name string, content []byte) (Seed, []Problem) {
 	kind := canonicalFileName(name, func() []byte { return content })
 	for _, src := range knownFormats() {
@@ -45,40 +45,40 @@ func Parse(name string, content []byte) (Seed, []Problem) {
 	return parseWith(name, content, func(b []byte, p *problemList) Seed { return readRecord(b, p).Seed })
 }
 
-// ParseFirstRun reads the settings in a firstrun.sh as Raspberry Pi Imager 1.x writes
-// it. The script is never run.
+// ParseFirstRun extracts the settings from a firstrun.sh, as Raspberry Pi Imager 1.x writes it. The
+// script is never run.
 func ParseFirstRun(content []byte) (Seed, []Problem) {
 	return parseWith("firstrun.sh", content, readFirstRun)
 }
 
-// ParseMetaData reads cloud-init's meta-data.
+// ParseMetaData parses cloud-init's meta-data file.
 func ParseMetaData(content []byte) (Seed, []Problem) {
 	return parseWith("meta-data", content, readMetaData)
 }
 
-// ParseUserData reads cloud-init's user-data as Imager writes it. Of a cloud-config it
-// understands host name, first user and time zone, and ignores the rest.
+// ParseUserData parses cloud-init's user-data file, as Imager writes it. It reads the host name,
+// the first user and the time zone from the cloud-config, and ignores the rest.
 func ParseUserData(content []byte) (Seed, []Problem) {
 	return parseWith("user-data", content, readUserData)
 }
 
-// ParseNetworkConfig reads the Wi-Fi networks of cloud-init's network-config,
-// version 2.
+// ParseNetworkConfig parses the Wi-Fi networks in cloud-init's network-config file, version 2.
 func ParseNetworkConfig(content []byte) (Seed, []Problem) {
 	return parseWith("network-config", content, readNetworkConfig)
 }
 
-// ParsePreseed reads the rpi-preseed.toml of Imager 2.0.11 and later.
+// ParsePreseed parses the rpi-preseed.toml of Imager 2.0.11 and later.
 func ParsePreseed(content []byte) (Seed, []Problem) {
 	return parseWith("rpi-preseed.toml", content, readPreseed)
 }
 
-// ParseWifiText reads a redhen-wifi.txt, written by hand.
+// ParseWifiText parses a hand-written redhen-wifi.txt.
 func ParseWifiText(content []byte) (Seed, []Problem) {
 	return parseWith(wifiFile, content, readWifiText)
 }
 
-// ParseResetText reads a redhen-reset.txt. That it is there is the request; it may be empty.
+// ParseResetText parses a redhen-reset.txt. The existence of the file requests a password reset, so
+// the file may be empty.
 func ParseResetText(content []byte) (Seed, []Problem) {
 	return parseWith(passwordResetFile, content, readResetText)
 }
@@ -93,14 +93,15 @@ func parseWith(file string, content []byte, read func([]byte, *problemList) Seed
 	return s, p.list
 }
 
-// normalizeText turns what an editor made of a text back into plain UTF-8 with \n: UTF-16, the
-// codes of old Windows, line ends of all kinds.
+// normalizeText converts whatever an editor saved to plain UTF-8 with \n line endings. It handles
+// UTF-16, legacy Windows code pages and all kinds of line endings. It returns false if the file is
+// too large or is not plain text.
 func normalizeText(b []byte, p *problemList) ([]byte, bool) {
 	if len(b) > MaxFileSize {
 		p.addLostSetting(Problem{Code: CodeFileTooLarge, N: MaxFileSize >> 10})
 		return nil, false
 	}
-	text := bytes.TrimRight(b, "\x00") // what a power cut leaves at the end of a file
+	text := bytes.TrimRight(b, "\x00") // a power cut can leave zeros at the end of a file
 	if utf8.Valid(text) && bytes.IndexByte(text, 0) < 0 {
 		text = bytes.TrimPrefix(text, []byte("\xef\xbb\xbf"))
 	} else {
@@ -115,7 +116,8 @@ func normalizeText(b []byte, p *problemList) ([]byte, bool) {
 	return text, true
 }
 
-// isRichDocument finds what a word processor or a browser saved instead of the text.
+// isRichDocument reports whether a word processor or a browser saved the file in its own format
+// instead of plain text.
 func isRichDocument(text []byte) bool {
 	head := strings.ToLower(string(bytes.TrimSpace(text[:min(len(text), 100)])))
 	for _, start := range []string{`{\rtf`, "pk\x03\x04", "<!doctype", "<html", "<?xml", "%pdf"} {
@@ -126,7 +128,8 @@ func isRichDocument(text []byte) bool {
 	return false
 }
 
-// decodeToUTF8 reads a text that is no UTF-8, and notes the lines that may be read otherwise.
+// decodeToUTF8 decodes a text that is not UTF-8, and records the lines that another encoding would
+// decode differently.
 func decodeToUTF8(b []byte, p *problemList) []byte {
 	c := charset.Detect(b)
 	text := c.Decode(b)
@@ -135,7 +138,7 @@ func decodeToUTF8(b []byte, p *problemList) []byte {
 		n := 0
 		for line := range bytes.Lines(b) {
 			n++
-			western, _ := charmap.Windows1252.NewDecoder().Bytes(line) // what it has not is U+FFFD
+			western, _ := charmap.Windows1252.NewDecoder().Bytes(line) // unmapped bytes become U+FFFD
 			centralEuropean, _ := charmap.Windows1250.NewDecoder().Bytes(line)
 			p.ambiguousLines[n] = !bytes.Equal(western, centralEuropean) || c.Decode(line) != string(western)
 		}

@@ -2,9 +2,9 @@ package seed
 
 import "strings"
 
-// readPreseed reads the rpi-preseed.toml of Imager 2.0.11 and later (schema of the
-// rpi-preseed package, versions 1.0 and 1.1). Sections that mean nothing on a redhen
-// (ssh, interfaces, packages, …) are passed over.
+// readPreseed parses the rpi-preseed.toml of Imager 2.0.11 and later, which follows the schema of
+// the rpi-preseed package in versions 1.0 and 1.1. It skips the sections that do not apply to
+// redhen, such as ssh, interfaces and packages.
 func readPreseed(b []byte, p *problemList) (s Seed) {
 	t, ok := parseLenientTOML(b, p, false)
 	if !ok {
@@ -37,7 +37,7 @@ func readPreseed(b []byte, p *problemList) (s Seed) {
 }
 
 func readPreseedWLAN(t *tomlTable, s *Seed) {
-	if t.values["ssid"].text == "" && t.values["ssid_hex"].text == "" { // a country alone
+	if t.values["ssid"].text == "" && t.values["ssid_hex"].text == "" { // only a country is set
 		t.takeString("country", checkCountry, &s.Country)
 		return
 	}

@@ -6,87 +6,87 @@ import (
 	"strings"
 )
 
-// Problem is one thing on the card that is not as it should be: facts, for whoever says
-// it to people. Of Field, Network and N the zero value means that it is about none.
+// Problem describes one defect on the card. It holds only facts, from which the caller builds a
+// message for the user. Field, Network and N are zero if they do not apply.
 type Problem struct {
 	File        string
-	Line        int  // from 1; 0 when it is about the file as a whole
-	SettingLost bool // a setting was lost; otherwise only something to know
+	Line        int  // counted from 1; 0 if the problem concerns the whole file
+	SettingLost bool // if false, the problem is only informational
 	Code        ProblemCode
-	Field       string // the setting, as the file has it: "wlan.country"
-	Network     string // SSID of the Wi-Fi; need not be UTF-8
-	N           int    // the limit that was passed, or which entry of a list, from 1
+	Field       string // the key as the file spells it, such as "wlan.country"
+	Network     string // SSID of the Wi-Fi network; not necessarily UTF-8
+	N           int    // the limit that was exceeded, or a list index counted from 1
 }
 
-// ProblemCode says what is wrong.
+// ProblemCode identifies the kind of a Problem.
 type ProblemCode string
 
-// What can be wrong with a setting, wherever it stands.
+// Problems with a single setting in any file.
 const (
-	CodeInvalidName            ProblemCode = "name" // of a circle, house or box
+	CodeInvalidName            ProblemCode = "name" // the name of a circle, house or box is invalid
 	CodeInvalidLogin           ProblemCode = "login"
-	CodeInvalidTicket          ProblemCode = "ticket" // not whole
-	CodeInvalidClaimHash       ProblemCode = "claim"  // no hash of a claim code
+	CodeInvalidTicket          ProblemCode = "ticket" // the ticket is incomplete
+	CodeInvalidClaimHash       ProblemCode = "claim"  // the value is not the hash of a claim code
 	CodeInvalidTimeZone        ProblemCode = "zone"
 	CodeInvalidCountry         ProblemCode = "country"
-	CodeInvalidHotspotPassword ProblemCode = "setup"    // password of the box's own network
-	CodeInvalidKeeperPassword  ProblemCode = "password" // of the keeper
+	CodeInvalidHotspotPassword ProblemCode = "setup"    // the password of the box's own Wi-Fi network is invalid
+	CodeInvalidKeeperPassword  ProblemCode = "password" // the keeper's password is invalid
 	CodeInvalidSSID            ProblemCode = "ssid"
-	CodeInvalidWifiPassword    ProblemCode = "key"      // password of a Wi-Fi
-	CodeInvalidHexSSID         ProblemCode = "hex-ssid" // the name of a Wi-Fi in hex digits
-	CodeTextTooLong            ProblemCode = "long"     // a text without a rule of its own
-	CodeWrongType              ProblemCode = "kind"     // a number where a text belongs, and so on
-	CodeUnknownKey             ProblemCode = "unknown"  // no setting of ours
-	CodeAmbiguousValue         ProblemCode = "unsure"   // a secret that may be read in two ways
-	CodeDuplicateKey           ProblemCode = "twice"    // another value stands above
+	CodeInvalidWifiPassword    ProblemCode = "key"      // the password of a Wi-Fi network is invalid
+	CodeInvalidHexSSID         ProblemCode = "hex-ssid" // the hex-encoded SSID is invalid
+	CodeTextTooLong            ProblemCode = "long"     // a text without its own validation rule is too long
+	CodeWrongType              ProblemCode = "kind"     // for example, a number in place of a string
+	CodeUnknownKey             ProblemCode = "unknown"  // redhen has no such setting
+	CodeAmbiguousValue         ProblemCode = "unsure"   // a secret can be read in two ways
+	CodeDuplicateKey           ProblemCode = "twice"    // an earlier line sets a different value
 )
 
-// What can be wrong with networks and ways.
+// Problems with networks and routes.
 const (
-	CodeMissingSSID            ProblemCode = "nameless"       // a network without a name
-	CodeMissingPassword        ProblemCode = "no-password"    // nothing stands behind the word
-	CodePasswordUnrecognized   ProblemCode = "maybe-locked"   // no password, but a line that is not understood
-	CodeAmbiguousPasswordOwner ProblemCode = "whose-password" // the keeper's, or a network's
-	CodeTypographicCharacter   ProblemCode = "odd-sign"       // in a Wi-Fi's password, which an editor made of others
-	CodeTooManyNetworks        ProblemCode = "many-networks"  // more than N
-	CodeEnterpriseWifi         ProblemCode = "user-name"      // the network asks for one
-	CodeWPA3NeedsPassphrase    ProblemCode = "needs-text"     // WPA3 needs the password, and only the key made of it is here
-	CodeTooManyRoutes          ProblemCode = "many-ways"      // more than N
-	CodeInvalidRoute           ProblemCode = "way"            // number N
-	CodeStaticAddressIgnored   ProblemCode = "fixed-address"  // for the cable; not used
-	CodePasswordHashIgnored    ProblemCode = "first-password" // the hash of a login's password; not used
+	CodeMissingSSID            ProblemCode = "nameless"       // a network has no name
+	CodeMissingPassword        ProblemCode = "no-password"    // no value follows the password key
+	CodePasswordUnrecognized   ProblemCode = "maybe-locked"   // no password, but a line that is not understood may be one
+	CodeAmbiguousPasswordOwner ProblemCode = "whose-password" // the password could be the keeper's or a network's
+	CodeTypographicCharacter   ProblemCode = "odd-sign"       // an editor substituted a character in a Wi-Fi password
+	CodeTooManyNetworks        ProblemCode = "many-networks"  // there are more than N networks
+	CodeEnterpriseWifi         ProblemCode = "user-name"      // the network requires a user name
+	CodeWPA3NeedsPassphrase    ProblemCode = "needs-text"     // WPA3 needs the passphrase, but only the derived key is given
+	CodeTooManyRoutes          ProblemCode = "many-ways"      // there are more than N routes
+	CodeInvalidRoute           ProblemCode = "way"            // route number N is invalid
+	CodeStaticAddressIgnored   ProblemCode = "fixed-address"  // a static Ethernet address is ignored
+	CodePasswordHashIgnored    ProblemCode = "first-password" // the hash of a login password is ignored
 )
 
-// What can be wrong with a file.
+// Problems with a whole file or its syntax.
 const (
-	CodeEmptyFile          ProblemCode = "empty"          // one for a Wi-Fi
-	CodePasswordBeforeName ProblemCode = "password-first" // above the first name of several
-	CodeNoNetwork          ProblemCode = "no-network"     // no line has a name
-	CodeUnrecognizedLine   ProblemCode = "odd-line"       // begins with no word that is known
-	CodeExtraLines         ProblemCode = "more-lines"     // than name and password
-	CodeFileTooLarge       ProblemCode = "large"          // more than N KiB
+	CodeEmptyFile          ProblemCode = "empty"          // the Wi-Fi file is empty
+	CodePasswordBeforeName ProblemCode = "password-first" // a password precedes the first of several network names
+	CodeNoNetwork          ProblemCode = "no-network"     // no line names a network
+	CodeUnrecognizedLine   ProblemCode = "odd-line"       // the line does not start with a known key
+	CodeExtraLines         ProblemCode = "more-lines"     // more lines follow the name and the password
+	CodeFileTooLarge       ProblemCode = "large"          // the file is larger than N KiB
 	CodeNotPlainText       ProblemCode = "not-text"
-	CodeNewerVersion       ProblemCode = "newer"        // made for a newer redhen
-	CodeNewerImager        ProblemCode = "newer-imager" // made by one
-	CodeNestedTooDeeply    ProblemCode = "nested"       // deeper than any settings file
-	CodeInvalidTOMLLine    ProblemCode = "bad-line"     // of TOML
-	CodeInvalidYAML        ProblemCode = "bad-rest"     // YAML from here on
-	CodeUnrelatedYAML      ProblemCode = "foreign"      // YAML with nothing of ours
-	CodeInvalidScriptLine  ProblemCode = "bad-script"   // the Wi-Fi line of a script
-	CodeUnknownFile        ProblemCode = "unknown-file" // its name looks like ours
+	CodeNewerVersion       ProblemCode = "newer"        // the file was made for a newer version of redhen
+	CodeNewerImager        ProblemCode = "newer-imager" // the file was made by a newer version of Imager
+	CodeNestedTooDeeply    ProblemCode = "nested"       // the file nests deeper than any settings file
+	CodeInvalidTOMLLine    ProblemCode = "bad-line"     // a line of TOML cannot be parsed
+	CodeInvalidYAML        ProblemCode = "bad-rest"     // the YAML cannot be parsed from this line on
+	CodeUnrelatedYAML      ProblemCode = "foreign"      // the YAML contains nothing that redhen understands
+	CodeInvalidScriptLine  ProblemCode = "bad-script"   // the Wi-Fi line of a script cannot be parsed
+	CodeUnknownFile        ProblemCode = "unknown-file" // the file is not read, although its name resembles a known one
 )
 
-// What can be wrong with the card or with what is kept.
+// Problems with the card or with the stored settings.
 const (
 	CodeReadFailed          ProblemCode = "unread"     // a file cannot be read
 	CodeListFailed          ProblemCode = "unlisted"   // the files cannot be listed
-	CodeWipeFailed          ProblemCode = "not-wiped"  // secrets are still in the file
-	CodeCmdlineRepairFailed ProblemCode = "line-end"   // the kernel's command line could not be mended
-	CodeStoreCorrupt        ProblemCode = "damaged"    // what was kept from before
-	CodeStoreWriteFailed    ProblemCode = "not-listed" // what was read could not be kept
+	CodeWipeFailed          ProblemCode = "not-wiped"  // the file still contains secrets
+	CodeCmdlineRepairFailed ProblemCode = "line-end"   // the kernel command line could not be repaired
+	CodeStoreCorrupt        ProblemCode = "damaged"    // the previously stored settings are corrupt
+	CodeStoreWriteFailed    ProblemCode = "not-listed" // the list of imported files could not be stored
 )
 
-// String names place, code and facts, for a log.
+// String returns the location, the code and the details of the problem, for logging.
 func (p Problem) String() string {
 	var b strings.Builder
 	if p.File != "" {
@@ -109,31 +109,34 @@ func (p Problem) String() string {
 	return b.String()
 }
 
-// problemList collects what one file had.
+// problemList collects the problems of one file.
 type problemList struct {
 	file        string
 	list        []Problem
-	settingLost bool // a setting was lost
+	settingLost bool // at least one setting was lost
 
-	// ambiguousLines are the lines whose letters may be others: the file does not say in which code
-	// it is.
+	// ambiguousLines marks the lines whose characters may have been decoded wrongly, because the
+	// file does not declare its character encoding.
 	ambiguousLines map[int]bool
 }
 
 func (p *problemList) hasAmbiguousEncoding(line int) bool { return p.ambiguousLines[line] }
 
-// hasStrayLineBetween reports whether a line between two belongs to nothing: it may be a password.
+// hasStrayLineBetween reports whether an unrecognized line lies between the lines from and to. Such
+// a line may be a password.
 func (p *problemList) hasStrayLineBetween(from, to int) bool {
 	return slices.ContainsFunc(p.list, func(x Problem) bool {
 		return from < x.Line && x.Line < to && (x.Code == CodeUnknownKey || x.Code == CodeInvalidTOMLLine || x.Code == CodeMissingSSID)
 	})
 }
 
+// addLostSetting records a problem that caused a setting to be lost.
 func (p *problemList) addLostSetting(x Problem) {
 	p.settingLost, x.SettingLost = true, true
 	p.add(x)
 }
 
+// add records a problem, unless the file already has maxProblems.
 func (p *problemList) add(x Problem) {
 	if len(p.list) < maxProblems {
 		x.File = p.file

@@ -14,34 +14,36 @@ import (
 	"github.com/BurntSushi/toml"
 )
 
-// FormatVersion is the version of redhen.toml that Render writes. A file that says a
-// higher one is read as far as it is understood.
+// FormatVersion is the version of redhen.toml that EncodeTOML writes. A file with a higher version
+// is read as far as it is understood.
 const FormatVersion = 1
 
-// EncodeTOML returns the seed as a redhen.toml, secrets included. Parsing it gives an
-// equal seed.
+// EncodeTOML encodes the seed, including its secrets, as a redhen.toml. Parsing the result yields
+// an equal seed.
 func EncodeTOML(s Seed) []byte { return encodeRecord(storedRecord{Seed: s}) }
 
-// ParseRedhenTOML reads a redhen.toml.
+// ParseRedhenTOML parses a redhen.toml.
 func ParseRedhenTOML(content []byte) (Seed, []Problem) {
 	return parseWith(settingsFile, content, func(b []byte, p *problemList) Seed { return readRecord(b, p).Seed })
 }
 
-// settingsFile is our own format, and settingsHeader how it begins.
+// settingsFile is the name of redhen's own settings file, and settingsHeader is the first line of
+// that file.
 const (
 	settingsFile   = "redhen.toml"
 	settingsHeader = "# Settings of a redhen box, read when it starts. Lines that begin with # mean nothing."
 )
 
-// storedRecord is what lies on the data side: the seed, and the SHA-256 of each file
-// that was taken over but could not be wiped.
+// storedRecord is the content of the Store. It holds the seed, and the SHA-256 of each file that
+// has been imported but not wiped.
 type storedRecord struct {
 	Seed
 	fileChecksums   map[string]string
-	daysSinceImport int // for which the box has run since a file was taken over
+	daysSinceImport int // daysSinceImport that the box has run since a file was last imported
 }
 
-// tomlDocument is redhen.toml in the order in which it is written.
+// tomlDocument is the structure of redhen.toml, with the fields in the order in which they are
+// written.
 type tomlDocument struct {
 	Version         int               `toml:"version"`
 	Circle          string            `toml:"circle,omitempty"`
@@ -97,7 +99,7 @@ func encodeRecord(r storedRecord) []byte {
 	e := toml.NewEncoder(&b)
 	e.Indent = ""
 	if err := e.Encode(o); err != nil {
-		panic(fmt.Sprintf("seed: %v", err)) // outline holds nothing that TOML cannot say
+		panic(fmt.Sprintf("seed: %v", err)) // TOML can encode every field of tomlDocument
 	}
 	return b.Bytes()
 }
@@ -148,13 +150,14 @@ func readRecord(b []byte, p *problemList) (r storedRecord) {
 	return r
 }
 
-// wifiWithLines is a network, and the lines from its first up to that of the next one.
+// wifiWithLines is a network with the range of lines from its own first line to the first line of
+// the next network.
 type wifiWithLines struct {
 	Wifi
 	startLine, endLine int
 }
 
-// takeNetworks takes those that can be read.
+// takeNetworks removes the Wi-Fi tables from t and returns the networks that are valid.
 func (t *tomlTable) takeNetworks() (all []wifiWithLines) {
 	for _, w := range t.takeTables("wifi") {
 		if last := len(all) - 1; last >= 0 && w.has("ssid") {
@@ -172,8 +175,8 @@ func (t *tomlTable) takeNetworks() (all []wifiWithLines) {
 	return all
 }
 
-// hasUnrecognizedToken reports whether a line that nobody knows looks like a ticket or the hash of a
-// code.
+// hasUnrecognizedToken reports whether an unrecognized line looks like a ticket or the hash of a
+// claim code.
 func (t *tomlTable) hasUnrecognizedToken() bool {
 	for _, v := range t.values {
 		if looksLikeToken(v.text) {
@@ -183,10 +186,11 @@ func (t *tomlTable) hasUnrecognizedToken() bool {
 	return t.badLineHasToken
 }
 
+// looksLikeToken reports whether s is a single word that is long enough to be a ticket or a hash.
 func looksLikeToken(s string) bool { return len(s) >= 40 && !strings.Contains(s, " ") }
 
-// readWifi reads a network of redhen.toml or of rpi-preseed.toml, which differ in
-// the word for the password.
+// readWifi parses a network from redhen.toml or rpi-preseed.toml. The two formats use different
+// keys for the password, so the caller passes the key.
 func readWifi(t *tomlTable, passwordKey string) (w Wifi, ok bool) {
 	t.takeString("ssid", checkSSID, &w.SSID)
 	var raw string
@@ -206,14 +210,14 @@ func readWifi(t *tomlTable, passwordKey string) (w Wifi, ok bool) {
 	case w.SSID == "":
 		t.problems.addLostSetting(Problem{Line: t.line, Code: CodeMissingSSID})
 		return w, false
-	case ok && w.Open() && t.useAliases && (t.hasBadLine || len(t.values) > 0): // the line that is not understood may be the password
+	case ok && w.Open() && t.useAliases && (t.hasBadLine || len(t.values) > 0): // the line that was not understood may be the password
 		t.problems.addLostSetting(Problem{Line: t.line, Network: w.SSID, Code: CodePasswordUnrecognized})
 		return w, false
 	}
 	return w, ok
 }
 
-// takeRoutes reads the list of ways. One that cannot be read costs none of the others.
+// takeRoutes parses the list of routes. An invalid route does not affect the others.
 func (t *tomlTable) takeRoutes() (all []Route) {
 	v, present := t.take("ways")
 	list, isList := v.composite.([]any)
@@ -236,6 +240,7 @@ func (t *tomlTable) takeRoutes() (all []Route) {
 	return all
 }
 
+// takeFileChecksums parses the checksums of the imported files.
 func (t *tomlTable) takeFileChecksums() map[string]string {
 	m := map[string]string{}
 	for _, seen := range t.takeTables("seen") {

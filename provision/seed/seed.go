@@ -1,7 +1,13 @@
-// Package seed is the settings that a card carries before its box first starts:
-// read in every format that people and Raspberry Pi Imager write, taken over to
-// the data partition once, and then wiped of secrets. Nothing in it ever keeps a
-// box from starting: what is broken becomes a Problem.
+// Package seed reads the initial settings, called the seed, that an SD card carries before its box
+// first boots.
+//
+// The package accepts every format that users and Raspberry Pi Imager write. It imports the
+// settings to the data partition once, and later wipes the secrets from the card. A seed never
+// prevents a box from booting: every defect is reported as a [Problem].
+//
+// A gift is a box that a member of a circle prepares for a friend. Its seed contains a ticket,
+// which is an invitation to the circle, and the hash of a claim code. The friend enters that code
+// to claim the box, that is, to become its keeper.
 package seed
 
 import (
@@ -27,91 +33,92 @@ import (
 	"redhen/provision/ticket"
 )
 
-// Limits of what is read. What is over a limit is left out with a Problem.
+// Limits on the input. Anything that exceeds a limit is omitted and reported as a Problem.
 const (
-	MaxFileSize = 64 << 10 // bytes of one file
-	MaxNetworks = 16       // Wi-Fi networks of one seed
-	MaxRoutes   = 16       // ways to the inviter of one seed
-	maxTextLen  = 256      // bytes of a text field without a rule of its own
-	maxSSIDLen  = 32       // bytes (IEEE 802.11)
-	maxProblems = 50       // of one file
+	MaxFileSize = 64 << 10 // bytes in one file
+	MaxNetworks = 16       // Wi-Fi networks in one seed
+	MaxRoutes   = 16       // routes to the inviter in one seed
+	maxTextLen  = 256      // bytes in a text field without its own validation rule
+	maxSSIDLen  = 32       // in bytes (IEEE 802.11)
+	maxProblems = 50       // problems reported for one file
 )
 
-// Secret is a text that no log and no %v shows. Convert it to string to use it.
+// Secret is a string that is redacted in logs and by the fmt package. Convert it to string to use
+// it.
 type Secret string
 
-// Format prints no secret, whatever the verb.
+// Format prints a placeholder instead of the secret, for every verb.
 func (s Secret) Format(f fmt.State, _ rune) {
 	if s != "" {
 		fmt.Fprint(f, "secret")
 	}
 }
 
-// Wifi is one network that the box may join. A network without Passphrase and
-// PMK is open; at most one of the two is set.
+// Wifi is a Wi-Fi network that the box may join. At most one of Passphrase and PMK is set. If
+// neither is set, the network is open.
 type Wifi struct {
-	SSID       string // 1–32 bytes; need not be UTF-8
+	SSID       string // 1–32 bytes; not necessarily UTF-8
 	Passphrase Secret // 8–63 bytes
-	PMK        Secret // 64 lower-case hex digits: the key that PBKDF2 makes of passphrase and SSID, used as it is
-	Hidden     bool   // does not announce itself
-	Country    string // two capital letters, empty: Seed.Country
+	PMK        Secret // PBKDF2 of passphrase and SSID in 64 lower-case hex digits; used as is
+	Hidden     bool   // the network does not broadcast its SSID
+	Country    string // two capital letters; empty means Seed.Country
 }
 
-// Open reports whether the network has no key.
+// Open reports whether the network needs no password.
 func (w Wifi) Open() bool { return w.Passphrase == "" && w.PMK == "" }
 
-// PasswordReset asks for a new password of this box's keeper. Who can put a file on the
-// card holds the box in hand.
+// PasswordReset requests a new password for the keeper of this box. Anyone who can put a file on
+// the card has physical access to the box.
 type PasswordReset struct {
 	Requested   bool
-	NewPassword Secret // empty: the keeper sets one on the box's page, with the code on its screen
+	NewPassword Secret // if empty, the keeper sets it on the box's page with the code on its screen
 }
 
-// Route is an address of the inviter's box, or of one that relays to it: a gift's ticket
-// lives for weeks and carries only three addresses.
+// Route is an address of the inviter's box, or of a box that relays to it. A seed needs extra
+// routes because a gift's ticket is valid for weeks and contains only three addresses.
 type Route struct {
 	Box  ident.BoxID
 	Addr netip.AddrPort
 }
 
-// String returns the way as it stands in redhen.toml.
+// String returns the route in the form that redhen.toml uses.
 func (w Route) String() string { return string(w.Box) + "@" + w.Addr.String() }
 
-// Seed is the settings. Every field may be empty: a seed says as much as it says.
+// Seed holds the initial settings of a box. Every field is optional.
 type Seed struct {
-	CircleName      string // name of the circle to begin, when there is no ticket
-	HouseName       string // roster.ValidateName holds for Circle, House and Box
+	CircleName      string // the circle to create if there is no ticket
+	HouseName       string // the three names satisfy [roster.ValidateName]
 	BoxName         string
-	KeeperLogin     string  // login of the keeper: 1–32 of a–z 0–9 . - _
-	KeeperPassword  Secret  // of the keeper, for Circle; empty: the keeper chooses it on the box's page
-	Ticket          Secret  // gift ticket as ticket.Text
-	Routes          []Route // to the box that made Ticket, beside those in it
-	ClaimHash       string  // HashClaimCode of the claim code on the gift card
-	TimeZone        string  // "Europe/Berlin"
-	Country         string  // two capital letters: where the radio is
-	Wifi            []Wifi  // best first, each SSID once
-	ClaimBlocked    bool    // it was meant for somebody, but its ticket or code could not be read: nobody may claim it
-	HotspotPassword Secret  // password of the network that the box opens itself while it is on no other, 8–63 bytes
+	KeeperLogin     string  // 1–32 characters from a–z 0–9 . - _
+	KeeperPassword  Secret  // used with CircleName; if empty, the keeper chooses it on the box's page
+	Ticket          Secret  // a gift ticket in the form of [ticket.Ticket.Text]
+	Routes          []Route // routes to the issuer of Ticket, in addition to those in the ticket
+	ClaimHash       string  // HashClaimCode of the code on the printed gift card
+	TimeZone        string  // such as "Europe/Berlin"
+	Country         string  // Wi-Fi regulatory country, as two capital letters
+	Wifi            []Wifi  // in order of preference, with each SSID once
+	ClaimBlocked    bool    // the box is a gift with an unreadable ticket or code, so nobody may claim it
+	HotspotPassword Secret  // 8–63 bytes, for the network that the box opens while it has no other
 	PasswordReset   PasswordReset
 }
 
-// IsZero reports whether the seed says nothing.
+// IsZero reports whether the seed contains no settings.
 func (s Seed) IsZero() bool {
 	return len(s.Wifi) == 0 && s.equalExceptWifi(Seed{})
 }
 
-// equalExceptWifi compares all but the networks.
+// equalExceptWifi compares all fields except the Wi-Fi networks.
 func (s Seed) equalExceptWifi(o Seed) bool {
 	return s.CircleName == o.CircleName && s.HouseName == o.HouseName && s.BoxName == o.BoxName && s.KeeperLogin == o.KeeperLogin &&
 		s.Ticket == o.Ticket && s.KeeperPassword == o.KeeperPassword && slices.Equal(s.Routes, o.Routes) && s.ClaimHash == o.ClaimHash && s.TimeZone == o.TimeZone &&
 		s.Country == o.Country && s.HotspotPassword == o.HotspotPassword && s.PasswordReset == o.PasswordReset && s.ClaimBlocked == o.ClaimBlocked
 }
 
-// Equal reports whether two seeds say the same.
+// Equal reports whether two seeds contain the same settings.
 func (s Seed) Equal(o Seed) bool { return s.equalExceptWifi(o) && slices.Equal(s.Wifi, o.Wifi) }
 
-// MergeOver returns s with what older says where s says nothing. Networks of both are
-// kept, those of s first; for a network that both name, what s says holds.
+// MergeOver returns s with its empty fields filled in from older. The result contains the networks
+// of both seeds, with those of s first. If both seeds contain a network, the entry from s wins.
 func (s Seed) MergeOver(older Seed) Seed {
 	for _, f := range []struct {
 		to   *string
@@ -136,7 +143,7 @@ func (s Seed) MergeOver(older Seed) Seed {
 	if !s.PasswordReset.Requested {
 		s.PasswordReset = older.PasswordReset
 	}
-	s.ClaimBlocked = s.ClaimBlocked || older.ClaimBlocked && s.ClaimHash == "" // a code that can be read mends it
+	s.ClaimBlocked = s.ClaimBlocked || older.ClaimBlocked && s.ClaimHash == "" // a readable claim code lifts the block
 	s.Wifi = slices.Clone(s.Wifi)
 	for _, w := range older.Wifi {
 		if len(s.Wifi) < MaxNetworks && !slices.ContainsFunc(s.Wifi, func(x Wifi) bool { return x.SSID == w.SSID }) {
@@ -146,8 +153,8 @@ func (s Seed) MergeOver(older Seed) Seed {
 	return s
 }
 
-// WithoutSecrets returns the seed without its secrets, and what belongs to them: no ticket, no
-// ways, no keys, no password.
+// WithoutSecrets returns a copy of the seed without its secrets and the data that belongs to them:
+// the ticket, the routes, the keys and the passwords.
 func (s Seed) WithoutSecrets() Seed {
 	s.Ticket, s.Routes, s.KeeperPassword, s.PasswordReset.NewPassword, s.ClaimHash, s.HotspotPassword, s.ClaimBlocked = "", nil, "", "", "", "", false
 	s.Wifi = slices.Clone(s.Wifi)
@@ -157,18 +164,20 @@ func (s Seed) WithoutSecrets() Seed {
 	return s
 }
 
-// HotspotSSID is the name of the network that the box opens itself: "redhen-" and four
-// signs made of its password, so that who prints the gift card can know it.
+// HotspotSSID returns the name of the Wi-Fi network that the box opens itself. The name is
+// "redhen-" followed by four characters that are derived from the network's password, so that
+// whoever prints the gift card can compute it.
 func (s Seed) HotspotSSID() string {
 	sum := sha256.Sum256([]byte("redhen setup\x00" + string(s.HotspotPassword)))
 	return "redhen-" + strings.ToUpper(hex.EncodeToString(sum[:2]))
 }
 
-// hotspotPasswordAlphabet are those of a Seed.HotspotPassword: none looks like another.
+// hotspotPasswordAlphabet contains the characters of a generated hotspot password. No two of them
+// look alike.
 const hotspotPasswordAlphabet = "abcdefghjkmnpqrstuvwxyz23456789"
 
-// NewHotspotPassword draws a password for Seed.HotspotPassword: ten signs, about 49 bits, which guards a
-// network that is open for minutes.
+// NewHotspotPassword generates a random password for Seed.HotspotPassword. Its ten characters
+// provide about 49 bits, which protect a network that exists for only minutes.
 func NewHotspotPassword() Secret {
 	b := make([]byte, 10)
 	for i := range b {
@@ -178,8 +187,8 @@ func NewHotspotPassword() Secret {
 	return Secret(b)
 }
 
-// NewClaimCode draws a claim code of 40 bits, without letters that look like others: 8 letters
-// and digits with a hyphen.
+// NewClaimCode generates a random claim code of 40 bits. The code has 8 letters and digits with a
+// hyphen in the middle, and avoids characters that look alike.
 func NewClaimCode() string {
 	const alphabet = "ABCDEFGHJKLMNPQRSTUVWXYZ23456789"
 	var b [8]byte
@@ -190,8 +199,9 @@ func NewClaimCode() string {
 	return string(b[:4]) + "-" + string(b[4:])
 }
 
-// HashClaimCode returns what a seed carries of a claim code: 64 hex digits, the
-// SHA-256 of the code in capitals without spaces and hyphens. Empty gives empty.
+// HashClaimCode returns the form in which a seed stores a claim code. The result is 64 hex digits:
+// the SHA-256 of the code in upper case, without spaces and hyphens. An empty code yields an empty
+// string.
 func HashClaimCode(code string) string {
 	code = strings.Map(func(r rune) rune {
 		if unicode.IsSpace(r) || r == '-' {
@@ -206,14 +216,14 @@ func HashClaimCode(code string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// MatchesClaimCode reports whether code is the claim code of this seed. A seed without one
-// is claimed by no code.
+// MatchesClaimCode reports whether code is the claim code of this seed. No code matches a seed that
+// has no claim code.
 func (s Seed) MatchesClaimCode(code string) bool {
 	return s.ClaimHash != "" && subtle.ConstantTimeCompare([]byte(s.ClaimHash), []byte(HashClaimCode(code))) == 1
 }
 
-// The rules of the fields. Each returns the value as it is kept, or says
-// what is wrong with it.
+// The following functions validate the fields. Each returns either the normalized value or a code
+// that says what is wrong with the value.
 
 func checkName(s string) (string, ProblemCode) {
 	s = strings.TrimSpace(roster.NormalizeName(s))
@@ -230,7 +240,8 @@ var (
 	})
 )
 
-// checkLogin takes the full name of a person, too.
+// checkLogin normalizes a login name. It also accepts a person's full name, and derives a login
+// name from it.
 func checkLogin(s string) (string, ProblemCode) {
 	s = strings.TrimSpace(s)
 	if login := strings.ToLower(s); !loginPattern().MatchString(login) {
@@ -251,7 +262,7 @@ func checkTicket(s string) (string, ProblemCode) {
 	return t.Text(), ""
 }
 
-// parseRoute reads what Route.String wrote.
+// parseRoute parses the output of Route.String.
 func parseRoute(s string) (w Route, ok bool) {
 	box, addr, _ := strings.Cut(s, "@")
 	id, err := ident.ParseBoxID(box)
@@ -281,7 +292,7 @@ func checkCountry(s string) (string, ProblemCode) {
 	if s != "00" && (len(s) != 2 || strings.Trim(s, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != "") {
 		return "", CodeInvalidCountry
 	}
-	if s == "UK" { // as people there say; radios know no such country
+	if s == "UK" { // the common name; the Wi-Fi regulatory code is GB
 		s = "GB"
 	}
 	return s, ""
@@ -309,17 +320,18 @@ func checkSSID(s string) (string, ProblemCode) {
 	return s, ""
 }
 
-// WifiField is a part of a network's settings, for whoever says that it is wrong.
+// WifiField identifies a field of a network's settings, so that a caller can report which field is
+// invalid.
 type WifiField string
 
-// The parts of a network's settings.
+// The fields of a network's settings.
 const (
 	WifiFieldSSID     WifiField = "name"
 	WifiFieldPassword WifiField = "password"
 	WifiFieldCountry  WifiField = "country"
 )
 
-// ParseCountry returns the two capital letters of a country as somebody typed it.
+// ParseCountry converts a country code, as a user typed it, to two capital letters.
 func ParseCountry(s string) (country string, invalid WifiField) {
 	country, code := checkCountry(s)
 	if code != "" {
@@ -328,8 +340,8 @@ func ParseCountry(s string) (country string, invalid WifiField) {
 	return country, ""
 }
 
-// NewWifi returns a network, or which part of it is wrong. A key of 64 hex digits is used
-// as it is; without one the network is open. The country may be empty.
+// NewWifi returns a network, or the field that is invalid. A key of 64 hex digits is used as is,
+// and an empty key means an open network. The country may be empty.
 func NewWifi(ssid, key, country string) (w Wifi, invalid WifiField) {
 	var code ProblemCode
 	if w.SSID, code = checkSSID(ssid); code != "" {
@@ -346,17 +358,17 @@ func NewWifi(ssid, key, country string) (w Wifi, invalid WifiField) {
 	return w, ""
 }
 
-// setPassword puts a password of any of the kinds in use where it belongs: 64 hex
-// digits are a ready-made key, none is an open network.
+// setPassword stores any kind of Wi-Fi password in the right field. A string of 64 hex digits is a
+// precomputed key, and an empty string means an open network.
 //
-// Routers take a password of ASCII (IEEE 802.11), and some umlauts; signs that an editor
-// makes of others were typed as those.
+// Routers accept ASCII passwords (IEEE 802.11), and some accept umlauts. Typographic characters
+// that an editor substitutes are converted back to the characters that the user typed.
 func (w *Wifi) setPassword(s string) (code ProblemCode) {
 	s = strings.NewReplacer("‘", "'", "’", "'", "‚", "'", "‛", "'", "“", `"`, "”", `"`, "„", `"`, "‟", `"`, "\u00a0", " ", "\u202f", " ").Replace(s)
 	if visible := strings.TrimFunc(s, func(r rune) bool { return unicode.Is(unicode.Cf, r) }); visible != "" {
-		s = visible // without what came along unseen, from a chat or a web page
+		s = visible // drop invisible characters pasted from a chat or a web page
 	}
-	if strings.ContainsAny(s, "–—…") { // of one hyphen or two, three points or one: nobody knows
+	if strings.ContainsAny(s, "–—…") { // ambiguous: one hyphen or two, three dots or one character
 		return CodeTypographicCharacter
 	}
 	switch lower := strings.ToLower(s); {
@@ -376,8 +388,7 @@ func isHex(s string, n int) bool {
 	return len(s) == n && !strings.ContainsFunc(s, func(r rune) bool { return !strings.ContainsRune("0123456789abcdef", r) })
 }
 
-// addWifi appends a network, or makes what is said now hold for one that is
-// known by that name already.
+// addWifi appends a network, or replaces an existing network that has the same SSID.
 func (s *Seed) addWifi(w Wifi, p *problemList, line int) {
 	if i := slices.IndexFunc(s.Wifi, func(x Wifi) bool { return x.SSID == w.SSID }); i >= 0 {
 		s.Wifi[i] = w

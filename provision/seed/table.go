@@ -9,18 +9,18 @@ import (
 	"unicode/utf8"
 )
 
-// tomlTable is a table of a settings file, from which keys are taken one by one, so that one
-// bad key does not cost the rest.
+// tomlTable is one table of a settings file. Its keys are consumed one at a time, so that one bad
+// key does not affect the others.
 type tomlTable struct {
-	keyPrefix       string // before its keys: "" at the top, "wifi."
-	line            int    // where it begins
+	keyPrefix       string // prefix of its keys: "" for the root, or for example "wifi."
+	line            int    // the line on which the table starts
 	values          map[string]tomlValue
 	children        map[string][]*tomlTable
 	useAliases      bool // its keys are those of redhen.toml
-	hasBadLine      bool // a line in it was not understood
-	badLineHasToken bool // a line that was not understood may hold a code
-	implicit        bool // a network without [[wifi]] above it
-	inline          bool // it stands between braces: no later line is meant for it
+	hasBadLine      bool // a line in the table was not understood
+	badLineHasToken bool // a line that was not understood may contain a ticket or a hash
+	implicit        bool // a network without a [[wifi]] header
+	inline          bool // written in braces, so no later line belongs to it
 	problems        *problemList
 }
 
@@ -28,14 +28,14 @@ func newTOMLTable(keyPrefix string, line int, p *problemList) *tomlTable {
 	return &tomlTable{keyPrefix: keyPrefix, line: line, values: map[string]tomlValue{}, children: map[string][]*tomlTable{}, problems: p}
 }
 
-// addChild begins a table below this one.
+// addChild creates a child table under key and returns it.
 func (t *tomlTable) addChild(key string, line int) *tomlTable {
 	s := newTOMLTable(key+".", line, t.problems)
 	t.children[key] = append(t.children[key], s)
 	return s
 }
 
-// set notes a value. Of two that differ the first holds.
+// set stores a value. If a key has two different values, the first one wins.
 func (t *tomlTable) set(key string, v tomlValue) {
 	switch previous, present := t.values[key]; {
 	case !present, previous.missing:
@@ -48,7 +48,7 @@ func (t *tomlTable) set(key string, v tomlValue) {
 
 func (t *tomlTable) has(key string) bool { _, present := t.values[key]; return present }
 
-// parseHeader begins the table that a line like [[wifi]] names.
+// parseHeader starts the table that a header line such as [[wifi]] names.
 func (r *lenientParser) parseHeader(line string, number int) {
 	name, _, _ := strings.Cut(line, "#")
 	name = strings.TrimFunc(name, func(r rune) bool { return r == '[' || r == ']' || isQuote(r) || isBlank(r) })
@@ -66,8 +66,8 @@ func (r *lenientParser) parseHeader(line string, number int) {
 	r.current.useAliases = r.useAliases
 }
 
-// storeValue notes a value where it belongs: that may be another table than the one in which it
-// was typed, and a name of a Wi-Fi may begin one.
+// storeValue stores a value in the table where it belongs, which may differ from the table in which
+// it was typed. The name of a Wi-Fi network may start a new table.
 func (r *lenientParser) storeValue(typed string, v tomlValue) {
 	if !r.useAliases || r.current.keyPrefix == "seen." {
 		r.current.set(typed, v)
@@ -91,7 +91,7 @@ func (r *lenientParser) storeValue(typed string, v tomlValue) {
 	case prefix == "wifi." && prefix != r.current.keyPrefix:
 		r.current = r.root.addChild("wifi", v.line)
 		r.current.implicit = true
-	case word == "ssid" && r.current.has(word) && len(r.current.values) > 1: // the next network
+	case word == "ssid" && r.current.has(word) && len(r.current.values) > 1: // a second SSID starts the next network
 		implicit := r.current.implicit
 		r.current = r.root.addChild("wifi", v.line)
 		r.current.implicit = implicit
@@ -100,8 +100,8 @@ func (r *lenientParser) storeValue(typed string, v tomlValue) {
 	r.current.set(word, v)
 }
 
-// resolveKey returns the word of ours that was typed, and the name of its table; of an unknown
-// one, itself and where it stands.
+// resolveKey returns the canonical key for a typed key, and the prefix of the table that the key
+// belongs to. For an unknown key, it returns the typed key and the prefix of the current table.
 func (r *lenientParser) resolveKey(typed string) (word, prefix string) {
 	type scope struct {
 		prefix  string
@@ -115,7 +115,7 @@ func (r *lenientParser) resolveKey(typed string) (word, prefix string) {
 		scopes = []scope{wifi, top}
 	case "reset.":
 		scopes = []scope{{"reset.", resetKeyAliases()}, top}
-	default: // somebody else's table
+	default: // a table that redhen does not define
 		if word := normalizeKey(typed); word == "ssid" || word == "passphrase" {
 			return word, "wifi."
 		}
@@ -135,11 +135,12 @@ func (r *lenientParser) resolveKey(typed string) (word, prefix string) {
 	return typed, r.current.keyPrefix
 }
 
-// assignTopLevelPassword finds out whose a password is that stands at the top, while a network has none: the
-// keeper's is only for a circle that begins, and stands above the networks.
+// assignTopLevelPassword decides whom a top-level password belongs to when a network has no
+// password. A keeper's password is needed only to create a circle, and is written above the
+// networks.
 func (t *tomlTable) assignTopLevelPassword() {
 	pw, present := t.values["password"]
-	hasKeeperSettings := t.has("circle") || t.has("keeper") || t.has("version") // what Render wrote has the last
+	hasKeeperSettings := t.has("circle") || t.has("keeper") || t.has("version") // EncodeTOML always writes a version
 	for _, w := range t.children["wifi"] {
 		if !present || pw.missing || w.has("passphrase") || w.has("pmk") || hasKeeperSettings && !w.implicit && pw.line < w.line {
 			continue
@@ -153,20 +154,21 @@ func (t *tomlTable) assignTopLevelPassword() {
 	}
 }
 
-// take removes a key.
+// take removes a key from the table and returns its value.
 func (t *tomlTable) take(key string) (v tomlValue, present bool) {
 	v, present = t.values[key]
 	delete(t.values, key)
 	return v, present
 }
 
-// allowsAmbiguousValue says whether a text may be kept that somebody may have meant otherwise: a name
-// that is nearly right does no harm, a password does.
+// allowsAmbiguousValue reports whether an ambiguous value may be used for the key. A name that is
+// nearly right does no harm, but a password that is nearly right does.
 func allowsAmbiguousValue(key string) bool {
 	return !slices.Contains([]string{"ssid", "passphrase", "password", "pmk", "setup_password"}, key)
 }
 
-// takeString reads a text by its rule. An empty text is like none.
+// takeString removes a key, validates its value with check and stores the result in *to. It reports
+// whether a value was stored. An empty string counts as no value.
 func (t *tomlTable) takeString(key string, check func(string) (string, ProblemCode), to *string) bool {
 	v, _ := t.take(key)
 	code := CodeWrongType
@@ -187,8 +189,8 @@ func (t *tomlTable) takeString(key string, check func(string) (string, ProblemCo
 	return false
 }
 
-// takeWifiPassword reads a password of a network; false when there is one that cannot be used, which
-// does not make an open network.
+// takeWifiPassword removes a key and stores its value as the password of w. It returns false if the
+// password is present but unusable, so that the network is not mistaken for an open one.
 func (t *tomlTable) takeWifiPassword(key string, w *Wifi) bool {
 	v, present := t.take(key)
 	code := CodeWrongType
@@ -198,7 +200,7 @@ func (t *tomlTable) takeWifiPassword(key string, w *Wifi) bool {
 	case v.composite != nil:
 	case v.missing:
 		code = CodeMissingPassword
-	case v.ambiguous, unquote(v.text) != v.text && v.text[0] >= utf8.RuneSelf: // pasted with the marks of a letter
+	case v.ambiguous, unquote(v.text) != v.text && v.text[0] >= utf8.RuneSelf: // pasted with typographic quotation marks
 		code = CodeAmbiguousValue
 	default:
 		if code = w.setPassword(v.text); code == "" {
@@ -223,8 +225,8 @@ func (t *tomlTable) takeBool(key string, to *bool) {
 	}
 }
 
-// takeTables takes a list of tables, in any of the ways of writing one: [[key]],
-// [key], key = [{…}].
+// takeTables removes and returns a list of tables, which may be written as [[key]], [key] or key =
+// [{…}].
 func (t *tomlTable) takeTables(key string) (all []*tomlTable) {
 	all = t.children[key]
 	delete(t.children, key)
@@ -256,7 +258,7 @@ func (t *tomlTable) takeTables(key string) (all []*tomlTable) {
 	return all
 }
 
-// newInlineTable makes a table of one that stands between braces.
+// newInlineTable converts an inline table, which is written in braces, to a tomlTable.
 func (t *tomlTable) newInlineTable(key string, m map[string]any, line int) *tomlTable {
 	s := newTOMLTable(key+".", line, t.problems)
 	s.useAliases, s.inline = t.useAliases, true
@@ -277,7 +279,7 @@ func (t *tomlTable) newInlineTable(key string, m map[string]any, line int) *toml
 	return s
 }
 
-// reportUnknownKeys tells of what nobody took.
+// reportUnknownKeys reports every key that has not been consumed as unknown.
 func (t *tomlTable) reportUnknownKeys() {
 	left := map[string]int{}
 	for key, v := range t.values {

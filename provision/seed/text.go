@@ -6,15 +6,16 @@ import (
 	"unicode/utf8"
 )
 
-// The two files that people write by hand, with whatever editor is there.
+// The two plain-text files that users write by hand, with any editor.
 const (
 	wifiFile          = "redhen-wifi.txt"
 	passwordResetFile = "redhen-reset.txt"
 )
 
-// readWifiText reads Wi-Fi networks. Either lines "name: …", "password: …",
-// "country: …", "hidden: yes", each name beginning a new network; or just the name
-// on one line and the password on the next. Lines that begin with # mean nothing.
+// readWifiText parses Wi-Fi networks in one of two forms. The first form has lines such as "name:
+// …", "password: …", "country: …" and "hidden: yes", and each name starts a new network. The second
+// form has only the name on one line and the password on the next. Lines that start with # are
+// comments.
 func readWifiText(b []byte, p *problemList) (s Seed) {
 	lines := parseTextLines(b)
 	if len(lines) == 0 {
@@ -31,7 +32,7 @@ func readWifiText(b []byte, p *problemList) (s Seed) {
 	if len(lines) == 2 && lines[0].key == "" && !lines[0].hasLabel() && lines[1].key == "password" && lines[1].hasLabel() {
 		lines[0].key = "name"
 	}
-	var starts []int // where networks begin
+	var starts []int // indexes of the lines that start a network
 	for i, l := range lines {
 		if l.key == "name" {
 			starts = append(starts, i)
@@ -39,7 +40,7 @@ func readWifiText(b []byte, p *problemList) (s Seed) {
 	}
 	switch {
 	case len(starts) == 1:
-		starts[0] = 0 // of one network the lines may come in any order
+		starts[0] = 0 // the lines of a single network may be in any order
 	case len(starts) > 1 && lines[0].key == "password":
 		p.addLostSetting(Problem{Line: lines[0].number, Code: CodePasswordBeforeName})
 		return s
@@ -57,7 +58,7 @@ func readWifiText(b []byte, p *problemList) (s Seed) {
 	return s
 }
 
-// readNetworkBlock reads the lines of one network.
+// readNetworkBlock parses the lines of one network.
 func readNetworkBlock(lines []textLine, s *Seed, p *problemList) {
 	var w Wifi
 	ok, hasUnknownLine := true, false
@@ -84,7 +85,7 @@ func readNetworkBlock(lines []textLine, s *Seed, p *problemList) {
 			hasUnknownLine = true
 		}
 	}
-	if ok && hasUnknownLine && w.Open() { // the odd line may be its password
+	if ok && hasUnknownLine && w.Open() { // the unrecognized line may be the password
 		p.addLostSetting(Problem{Line: lines[0].number, Network: w.SSID, Code: CodePasswordUnrecognized})
 		return
 	}
@@ -93,6 +94,8 @@ func readNetworkBlock(lines []textLine, s *Seed, p *problemList) {
 	}
 }
 
+// readNameAndPassword parses the form that has the network name on the first line and the password
+// on the second.
 func readNameAndPassword(lines []textLine, p *problemList) (s Seed) {
 	if len(lines) > 1 && lines[0].hasLabel() && lines[1].hasLabel() {
 		p.addLostSetting(Problem{Line: lines[0].number, Code: CodeUnrecognizedLine})
@@ -128,23 +131,25 @@ func readResetText(b []byte, p *problemList) (s Seed) {
 	return s
 }
 
+// textLine is one line of a hand-written text file, other than a blank line or a comment.
 type textLine struct {
 	number int
-	key    string // name, password, country or hidden; empty when the line begins with none of them
+	key    string // name, password, country or hidden; empty if the line starts with none of them
 	value  string
 	raw    string // the whole line
 }
 
-// hasLabel reports whether a line looks as if its first words said what follows.
+// hasLabel reports whether the line appears to start with a label for its value.
 func (l textLine) hasLabel() bool {
 	first, _, more := strings.Cut(l.raw, " ")
 	return unquote(l.raw) == l.raw && (strings.Contains(l.raw, ": ") || strings.Contains(l.raw, " = ") || more && canonicalTextKey(first) != "")
 }
 
-// checkUnambiguous reports whether a name or a password can be meant in one way only, and notes it if not.
+// checkUnambiguous reports whether a name or a password can be read in only one way. If not, it
+// records a problem.
 func (l textLine) checkUnambiguous(isName bool, p *problemList) bool {
 	quoted := !strings.HasSuffix(l.raw, l.value)
-	hasExtraText := strings.Contains(l.value, " # ") || isName && (containsPasswordSetting(l.value) || strings.Contains(l.value, "\t") || strings.HasSuffix(l.value, ";;")) // the text of a QR code ends so
+	hasExtraText := strings.Contains(l.value, " # ") || isName && (containsPasswordSetting(l.value) || strings.Contains(l.value, "\t") || strings.HasSuffix(l.value, ";;")) // the text of a Wi-Fi QR code ends with ";;"
 	if p.hasAmbiguousEncoding(l.number) || hasExtraText && !quoted {
 		p.addLostSetting(Problem{Line: l.number, Code: CodeAmbiguousValue})
 		return false
@@ -152,8 +157,8 @@ func (l textLine) checkUnambiguous(isName bool, p *problemList) bool {
 	return true
 }
 
-// findAmbiguousComment returns the first line that may be a name or a password that begins with #, 0
-// for none.
+// findAmbiguousComment returns the number of the first line that starts with # but may be a name or
+// a password instead of a comment. It returns 0 if there is no such line.
 func findAmbiguousComment(b []byte) int {
 	return 1 + slices.IndexFunc(strings.Split(string(b), "\n"), func(line string) bool {
 		rest, marked := strings.CutPrefix(trimBlanks(line), "#")
@@ -161,9 +166,9 @@ func findAmbiguousComment(b []byte) int {
 	})
 }
 
-// canonicalTextKey finds the word of ours that people have others for.
+// canonicalTextKey returns the canonical key for a typed label, or "" if the label is unknown.
 func canonicalTextKey(s string) string {
-	s, _, _ = strings.Cut(s, "(") // "Name (SSID)", as it stands on routers
+	s, _, _ = strings.Cut(s, "(") // routers print labels such as "Name (SSID)"
 	switch word := matchKey(s, wifiKeyAliases()); word {
 	case "ssid":
 		return "name"
@@ -193,7 +198,7 @@ func parseTextLines(b []byte) (all []textLine) {
 	return all
 }
 
-// unquote strips one pair of quotation marks, as any editor makes them.
+// unquote strips one pair of quotation marks of any kind that editors produce.
 func unquote(s string) string {
 	first, from := utf8.DecodeRuneInString(s)
 	last, to := utf8.DecodeLastRuneInString(s)

@@ -9,21 +9,22 @@ import (
 )
 
 const (
-	// sectorSize is what a card writes as a whole.
+	// sectorSize is the unit, in bytes, that an SD card writes atomically.
 	sectorSize = 512
-	// wipeMarker begins a file that is being wiped. It lies within one sector, and no text
-	// begins so.
+	// wipeMarker starts a file whose wipe is in progress. It fits in one sector, and no text file
+	// starts with it.
 	wipeMarker = "#\x00redhen"
-	// wipedFilePrefix begins a file that was wiped, followed by a digest of all after the first line.
+	// wipedFilePrefix starts a file that has been wiped. It is followed by a digest of everything
+	// after the first line.
 	wipedFilePrefix = "# redhen has read this file "
 )
 
-// hasWipeMarker reports whether the wiping of the file has begun. What it holds is not
-// read any more: it was stored before the mark was written.
+// hasWipeMarker reports whether the wipe of a file has started. The content of such a file is not
+// read again, because it was stored before the marker was written.
 func hasWipeMarker(b []byte) bool { return bytes.HasPrefix(b, []byte(wipeMarker)) }
 
-// isWiped reports whether the file is as we left it. One that was changed since is
-// read like any other.
+// isWiped reports whether the file is unchanged since it was wiped. A file that has been edited
+// since is read like any other.
 func isWiped(b []byte) bool {
 	head, rest, ok := bytes.Cut(b, []byte("\n"))
 	return ok && bytes.HasPrefix(head, []byte(wipedFilePrefix)) && bytes.HasPrefix(head[len(wipedFilePrefix):], []byte(shortDigest(rest)))
@@ -34,8 +35,9 @@ func shortDigest(b []byte) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// wipedFileContent returns what a wiped file says: the settings that are no secret. It is made
-// from the seed and not from the file, so that nothing can slip through.
+// wipedFileContent returns the content of a wiped file, which lists the settings that are not
+// secret. The content is generated from the seed and not from the original file, so that no secret
+// can slip through.
 func wipedFileContent(s Seed) []byte {
 	body := "\n"
 	if !s.IsZero() {
@@ -45,7 +47,7 @@ func wipedFileContent(s Seed) []byte {
 	return []byte(head + body)
 }
 
-// commentOut drops the first line and makes comments of the others.
+// commentOut drops the first line of b and turns the other lines into comments.
 func commentOut(b []byte) string {
 	var out strings.Builder
 	_, b, _ = bytes.Cut(b, []byte("\n"))
@@ -57,14 +59,18 @@ func commentOut(b []byte) string {
 	return out.String()
 }
 
-// wipeSecrets removes the secrets from a file that is stored. Each step is durable before
-// the next: first the mark, so that what a cut leaves is never taken for settings;
-// then blanks over all the rest; then the new text from behind, its first sector,
-// which takes the mark away, last. The file never grows, so a full card does not
-// matter. A request is removed while it bears the mark.
+// wipeSecrets removes the secrets from a file whose settings have been stored. Each step is durable
+// before the next one starts:
+//
+//   - The marker is written, so that the remains after a power cut are never mistaken for settings.
+//   - The rest of the file is overwritten with blank lines.
+//   - The new text is written. Its first sector, which replaces the marker, is written last.
+//
+// The file never grows, so the wipe also works on a full card. A request file is removed while it
+// carries the marker.
 func (f *cardFile) wipeSecrets(card Volume) error {
 	if f.size < int64(len(wipeMarker)) {
-		return card.Remove(f.name) // a request without a word; other short files are kept
+		return card.Remove(f.name) // a request without content; other short files are never wiped
 	}
 	h, err := card.Open(f.name)
 	if err != nil {
@@ -87,7 +93,7 @@ func (f *cardFile) wipeSecrets(card Volume) error {
 	return nil
 }
 
-// overwriteWithBlanks leaves nothing of the file but the mark.
+// overwriteWithBlanks writes the marker and overwrites the rest of the file with newlines.
 func overwriteWithBlanks(h File, size int64) error {
 	if err := writeAndSync(h, []byte(wipeMarker), 0); err != nil {
 		return err
@@ -101,7 +107,8 @@ func overwriteWithBlanks(h File, size int64) error {
 	return h.Sync()
 }
 
-// rewriteMarkedFile makes a marked file that is not shorter than text hold text.
+// rewriteMarkedFile replaces the content of a marked file with text. The file must be at least as
+// long as text.
 func rewriteMarkedFile(h File, text []byte) error {
 	if len(text) > sectorSize {
 		if err := writeAndSync(h, text[sectorSize:], sectorSize); err != nil {

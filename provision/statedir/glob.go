@@ -6,7 +6,8 @@ import (
 	"path/filepath"
 )
 
-// Glob is filepath.Glob for a path of which only the last element is a pattern: a state directory may have any name.
+// Glob is like [filepath.Glob], but treats only the last path element as a pattern. The name of a
+// state directory may contain pattern characters.
 func Glob(path string) ([]string, error) {
 	dir := filepath.Dir(path)
 	names, err := fs.Glob(os.DirFS(dir), filepath.Base(path))

@@ -7,36 +7,38 @@ import (
 	"strings"
 )
 
-// Kind is a kind of file.
+// Kind describes one kind of file in the state directory.
 type Kind struct {
-	Name        string // as the table in raftnode/DESIGN.md calls it
-	Pattern     string // of its path below the state directory, for path.Match
+	Name        string // the name used in the table in raftnode/DESIGN.md
+	Pattern     string // path.Match pattern for the path relative to the state directory
 	Description string
 	Scope       Scope
 	Backup      BackupPolicy
-	Transient   bool // nothing is lost with it, and a start needs none
+	Transient   bool // losing the file loses no data, and startup does not need it
 }
 
-// Scope says to what a file belongs.
+// Scope says whether a file belongs to the circle or to the machine, and thus whether it survives a
+// reset of the box.
 type Scope int
 
-// The lives.
+// The scopes of a file.
 const (
-	ScopeCircle  Scope = iota // the box has it from its circle or its keeper; it goes when the box begins anew
-	ScopeMachine              // it stays when the box begins anew
+	ScopeCircle  Scope = iota // comes from the circle or the keeper; deleted when the box is reset
+	ScopeMachine              // survives a reset of the box
 )
 
-// BackupPolicy says whether a file is a note with a spare (package onefile), and what it means when it is missing.
+// BackupPolicy says whether a file is a state file with a backup copy (see package atomicfile), and
+// what it means if the file is missing.
 type BackupPolicy int
 
-// The sorts of notes.
+// The backup policies.
 const (
 	NoBackup          BackupPolicy = iota
-	BackedUpPermanent              // it has one name, and nobody removes it within its life: if it is missing, it was lost
-	BackedUpRemovable              // it may be missing at any time
+	BackedUpPermanent              // has a fixed name and is never deleted within its scope, so a missing file was lost
+	BackedUpRemovable              // may legitimately be missing at any time
 )
 
-// Kinds returns all kinds of files.
+// Kinds returns all kinds of files that a state directory can contain.
 func Kinds() []Kind {
 	const (
 		shard       = ShardsDir + "/*"
@@ -127,12 +129,14 @@ func Kinds() []Kind {
 	}
 }
 
-// backupKind is the kind of what stands beside a file of another kind, in that one's life.
+// backupKind returns the kind of a ".new" file, which is either a backup copy or a temporary file.
+// It has the same scope as the file that it accompanies.
 func backupKind(l Scope) Kind {
 	return Kind{Name: "spare", Pattern: "*" + SuffixNew, Description: "the checked copy of a note, or a file that gets its name when it is whole", Scope: l, Transient: true}
 }
 
-// KindOf returns the kind of the file with a path below the state directory, written with slashes.
+// KindOf returns the kind of a file, given its slash-separated path relative to the state
+// directory.
 func KindOf(file string) (k Kind, known bool) {
 	if strings.HasPrefix(file, PreResetDirPrefix) {
 		file, _, _ = strings.Cut(file, "/")
@@ -144,15 +148,15 @@ func KindOf(file string) (k Kind, known bool) {
 		return k, known
 	}
 	for _, k := range Kinds() {
-		if ok, _ := path.Match(k.Pattern, file); ok { // the patterns are good ones
+		if ok, _ := path.Match(k.Pattern, file); ok { // all patterns are well-formed
 			return k, true
 		}
 	}
 	return Kind{}, false
 }
 
-// TopLevelPatterns returns patterns for the files and folders in the state directory itself that
-// belong to a life. No folder has files of both.
+// TopLevelPatterns returns patterns for the files and directories at the top level of the state
+// directory that belong to the scope. No directory contains files of both scopes.
 func (l Scope) TopLevelPatterns() []string {
 	var patterns []string
 	for _, k := range Kinds() {
@@ -163,7 +167,8 @@ func (l Scope) TopLevelPatterns() []string {
 	return patterns
 }
 
-// UnknownFiles returns the files of a state directory that are of no kind. It passes over what it cannot read.
+// UnknownFiles returns the files in a state directory that match no kind. It skips whatever it
+// cannot read.
 func UnknownFiles(dir fs.FS) []string {
 	var unknown []string
 	fs.WalkDir(dir, ".", func(file string, e fs.DirEntry, err error) error {

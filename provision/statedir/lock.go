@@ -8,10 +8,10 @@ import (
 	"syscall"
 )
 
-// ErrInUse says that another process runs on the state directory.
+// ErrInUse is returned if another process is using the state directory.
 var ErrInUse = errors.New("another redhen runs on this state directory")
 
-// AcquireLock makes the state directory this process's own until unlock.
+// AcquireLock locks the state directory for this process until unlock is called.
 func AcquireLock(dir string) (unlock func(), err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("state directory: %w", err)

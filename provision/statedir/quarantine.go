@@ -7,11 +7,12 @@ import (
 	"time"
 )
 
-// QuarantinePath returns the name under which a damaged file is kept. It sorts behind all earlier ones of
-// that file, whatever the clock shows: the last one is what a box heals from.
+// QuarantinePath returns the path under which a corrupt file is quarantined. The name sorts after
+// all earlier quarantine names of the same file, even if the clock has gone back. The order matters
+// because a box repairs itself from the last one.
 func QuarantinePath(path string, now time.Time) string {
 	millis := max(now.UnixMilli(), 0)
-	earlier, _ := Glob(path + SuffixQuarantined + "*") // then the clock decides
+	earlier, _ := Glob(path + SuffixQuarantined + "*") // on error, only the clock determines the name
 	for _, name := range earlier {
 		if n, err := strconv.ParseInt(strings.TrimPrefix(name, path+SuffixQuarantined), 10, 64); err == nil {
 			millis = max(millis, n+1)

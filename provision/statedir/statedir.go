@@ -1,10 +1,15 @@
-// Package statedir names every file below a box's state directory, and locks it for one process.
+// Package statedir defines the name of every file in a box's state directory, and locks the
+// directory for one process.
 //
-// Code takes its names from here, and [Kinds] lists what they add up to. What becomes of a
-// box when a file of some kind is damaged stands in raftnode/DESIGN.md.
+// All other code takes its file names from this package, and [Kinds] lists the resulting paths.
+// raftnode/DESIGN.md describes what happens to a box when a file of each kind is corrupt.
+//
+// A shard is one Raft group with its data, and a replica is a box's copy of a shard. A chunk is a
+// piece of a user's file. A journal stores writes that Raft has not committed yet. A branch is a
+// replica state whose history was not continued.
 package statedir
 
-// Names in the state directory itself. [Kinds] says what each is.
+// Files at the top level of the state directory. [Kinds] describes each of them.
 const (
 	KeyFile                 = "box.key"
 	BackupKeyFile           = "spare.key"
@@ -38,7 +43,7 @@ const (
 	ControlSocket           = "redhen.sock"
 )
 
-// Folders in the state directory.
+// Directories in the state directory.
 const (
 	RaftLogDir        = "raftlog"
 	ShardsDir         = "shards"
@@ -46,63 +51,67 @@ const (
 	ChunksDir         = "chunks"
 	ThumbnailsDir     = "prints"
 	UpdatesDir        = "update"
-	PreResetDirPrefix = "former-" // a day follows
+	PreResetDirPrefix = "former-" // followed by a date
 )
 
-// Names in Shards.
+// Files in [ShardsDir].
 const (
 	WatermarksFile     = "counts"
 	PendingMergeFile   = "way"
 	ReplicaIDsLostFile = "numberless"
 )
 
-// Names in Chunks, beside a folder for each first byte of a hash.
+// Entries in [ChunksDir], which also has one subdirectory for each first byte of a chunk hash.
 const (
 	LeasesFile             = "leases"
 	UnreferencedChunksFile = "condemned"
 	CorruptChunksDir       = "damaged"
 )
 
-// Names in Updates.
+// Files in [UpdatesDir].
 const (
 	LastUpdateFile       = "last.update"
 	LastUpdateInfoFile   = "last.json"
 	UpdateHistoryFile    = "notes.json"
-	IncomingUpdatePrefix = "new-" // a number follows
+	IncomingUpdatePrefix = "new-" // followed by a number
 )
 
-// Endings, by what they follow. Behind those with a dash stands a number.
+// File name suffixes, grouped by what precedes them. A suffix that ends in a dash is followed by a
+// number.
 const (
-	// any name
+	// These follow any file name.
 	SuffixNew         = ".new"
 	SuffixQuarantined = ".damaged-"
 
-	// a number, in Log
+	// This follows a segment number, in [RaftLogDir].
 	SuffixLogSegment = ".seg"
 
-	// a shard and a replica's number, in Shards; SuffixDB also a shard, in Journals
+	// These follow a shard and a replica ID, in [ShardsDir]. [SuffixDB] also follows a shard in
+	// [JournalsDir].
 	SuffixDB     = ".db"
 	SuffixBranch = ".branch"
 
-	// a shard, in Shards
+	// These follow a shard, in [ShardsDir].
 	SuffixLossReport    = ".loss"
 	SuffixUsedReplicaID = ".used"
 	SuffixPendingEra    = ".era"
 	SuffixSpaceEnded    = ".ended"
 	SuffixNameIndex     = ".names"
 	SuffixPeerState     = ".theirs"
-	SuffixPartialBranch = ".mine" // behind SuffixPeerState
+	SuffixPartialBranch = ".mine" // follows SuffixPeerState
 
-	// the copies of a journal: a shard, in Shards and in Chunks; kept aside, the name of the first
+	// These name the copies of a journal. [SuffixJournal] follows a shard, in [ShardsDir] and in
+	// [ChunksDir]. The other two mark quarantined copies, and follow the name of the quarantined
+	// first copy.
 	SuffixJournal       = ".journal"
 	SuffixSecondJournal = ".other"
 	SuffixThirdJournal  = ".third"
 
-	// a shard, in Prints
+	// These follow a shard, in [ThumbnailsDir].
 	SuffixPhotoMetadata = ".facts"
 	SuffixThumbnails    = ".prints"
 
-	// the name of a state
+	// These follow the name of a replica's state.
 	SuffixStateBackup      = ".second"
 	SuffixLogLost          = ".lost"
 	SuffixLogReset         = ".reset"

@@ -14,26 +14,27 @@ import (
 	"redhen/provision/ident"
 )
 
-// A ticket in bytes: version, key of the inviter (32), secret (16), addresses,
-// relay, CRC-32C of all before it (4, big-endian). An address is a mark, the IP
-// and the port; the relay is a mark, its key, the IP and the port. Later versions
-// keep the first byte and the CRC.
+// The binary format of a ticket is: the version, the inviter's public key (32 bytes), the secret
+// (16 bytes), the addresses, the relay, and a CRC-32C of everything before it (4 bytes,
+// big-endian). An address is a tag, the IP address and the port. The relay is a tag, its public
+// key, the IP address and the port. Later versions must keep the first byte and the CRC.
 const (
 	tagIPv4        = 0x04
 	tagIPv6        = 0x06
-	tagRelay       = 0x10 // or-ed with one of the above
+	tagRelay       = 0x10 // ORed with one of the tags above
 	headerSize     = 1 + ed25519.PublicKeySize + len(Secret{})
 	crcSize        = 4
 	minEncodedSize = headerSize + crcSize
-	maxInputLen    = 4096 // bytes of text that Parse looks at
+	maxInputLen    = 4096 // longest text that Parse accepts, in bytes
 )
 
-// textEncoding has no padding: '=' is not in the alphabet of compact QR codes.
+// textEncoding returns base32 without padding, because '=' is not in the compact alphanumeric
+// alphabet of QR codes.
 func textEncoding() *base32.Encoding { return base32.StdEncoding.WithPadding(base32.NoPadding) }
 
 func checksum(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }
 
-// addrSize is what an address takes: mark, IP, port.
+// addrSize returns the encoded size of an address: tag, IP address and port.
 func addrSize(a netip.AddrPort) int { return 1 + a.Addr().BitLen()/8 + 2 }
 
 func (t Ticket) encodedSize() int {
@@ -47,7 +48,7 @@ func (t Ticket) encodedSize() int {
 	return n
 }
 
-// Text returns the ticket as one word of capital letters and digits, at most 200.
+// Text returns the ticket as a single word of at most 200 upper-case letters and digits.
 func (t Ticket) Text() string { return textEncoding().EncodeToString(t.encode()) }
 
 func (t Ticket) encode() []byte {
@@ -76,9 +77,9 @@ func appendAddr(b []byte, a netip.AddrPort) []byte {
 	return binary.BigEndian.AppendUint16(append(b, a.Addr().AsSlice()...), a.Port())
 }
 
-// Parse reads a ticket from what a person typed, pasted or scanned: Text or
-// Link, in any case, with spaces, line breaks and hyphens anywhere. Where the
-// alphabet has no 0, 1 and 8, it reads O, I and B.
+// Parse reads a ticket from text that a person typed, pasted or scanned. It accepts the output of
+// [Ticket.Text] or [Ticket.Link] in any letter case, with spaces, line breaks and hyphens anywhere.
+// The alphabet has no 0, 1 or 8, so these are read as O, I and B.
 func Parse(s string) (Ticket, error) {
 	if len(s) > maxInputLen {
 		return Ticket{}, ErrNotTicket
@@ -102,9 +103,11 @@ func Parse(s string) (Ticket, error) {
 
 const base32Alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567"
 
-// classifyParseError tells the start of a ticket from an ordinary word.
+// classifyParseError returns [ErrIncomplete] if word looks like the start of a ticket, and
+// [ErrNotTicket] if it is an ordinary word.
 func classifyParseError(word string) error {
-	// The first character holds the high five bits of the version, the second its low three.
+	// The first character holds the high five bits of the version, and the second holds its low
+	// three bits.
 	if len(word) >= 8 && word[0] == base32Alphabet[Version>>3] && strings.IndexByte(base32Alphabet, word[1])>>2 == Version&7 {
 		return ErrIncomplete
 	}
@@ -132,7 +135,7 @@ func normalizeInput(s string) string {
 	}, s)
 }
 
-// decode reads what encode wrote, and nothing that New would not have made.
+// decode is the inverse of encode. It rejects any ticket that [New] would not have produced.
 func decode(b []byte) (Ticket, error) {
 	r := fieldReader{rest: b[1 : len(b)-crcSize]}
 	inviter := ident.BoxIDFromPublicKey(r.readBytes(ed25519.PublicKeySize))
@@ -156,7 +159,8 @@ func decode(b []byte) (Ticket, error) {
 	return t, nil
 }
 
-// fieldReader cuts a ticket into pieces. Past the end it gives zeros and remembers.
+// fieldReader splits an encoded ticket into fields. Reading past the end returns zeros and sets
+// truncated.
 type fieldReader struct {
 	rest      []byte
 	truncated bool
@@ -177,6 +181,6 @@ func (r *fieldReader) readAddr(tag byte) netip.AddrPort {
 	if tag == tagIPv6 {
 		n = 16
 	}
-	ip, _ := netip.AddrFromSlice(r.readBytes(n)) // 4 or 16 bytes are an address
+	ip, _ := netip.AddrFromSlice(r.readBytes(n)) // cannot fail for 4 or 16 bytes
 	return netip.AddrPortFrom(ip, binary.BigEndian.Uint16(r.readBytes(2)))
 }

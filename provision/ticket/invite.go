@@ -2,19 +2,20 @@ package ticket
 
 import "net/url"
 
-// Sender says in words where a ticket is from: the person who invites, the circle and the house.
-// It is for people to read and proves nothing.
+// Sender names the person, the circle and the house that a ticket comes from. It is for display
+// only and is not authenticated.
 type Sender struct{ Person, Circle, House string }
 
-// LinkWithSender is Link with words, for a line that is sent: its page can say who invites to what
-// before anything was asked. Parse reads it as it reads every link, from the last # on. A code
-// has no room for them.
+// LinkWithSender is like [Ticket.Link], but adds the sender's names for a link that is sent as a
+// message. The linked page can then show who is inviting to which circle before it makes any
+// request. [Parse] reads this link like any other, from the last # on. A QR code has no room for
+// the names.
 func (t Ticket) LinkWithSender(f Sender) string {
 	page, text := LinkPrefix[:len(LinkPrefix)-1], t.Text()
 	return page + "?" + url.Values{"by": {f.Person}, "circle": {f.Circle}, "at": {f.House}}.Encode() + "#" + text
 }
 
-// SenderFromQuery reads the words of a link.
+// SenderFromQuery extracts the sender's names from the query of a link.
 func SenderFromQuery(query url.Values) Sender {
 	return Sender{query.Get("by"), query.Get("circle"), query.Get("at")}
 }

@@ -8,7 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestLinkWithSender_ParsesLikePlainLink: every box reads it as it reads one without, whatever the names.
+// TestLinkWithSender_ParsesLikePlainLink checks that a link with sender names parses like a plain
+// link, whatever characters the names contain.
 func TestLinkWithSender_ParsesLikePlainLink(t *testing.T) {
 	tk, err := New(testBoxID(1), NewSecret(), []netip.AddrPort{netip.MustParseAddrPort("192.0.2.1:4717")}, nil)
 	if err != nil {

@@ -1,6 +1,6 @@
-// Package ticket is an invite as a short line of text: who invites, a one-time
-// secret, and where to knock. It is small enough for a QR code on a screen and
-// for a patient person at a keyboard. It is pure.
+// Package ticket encodes an invitation to a circle as a short line of text. A ticket holds the
+// inviting box, a one-time secret, and the addresses to connect to. It is small enough to show as a
+// QR code on a screen, or to type by hand. The package does no I/O.
 package ticket
 
 import (
@@ -17,55 +17,56 @@ import (
 )
 
 const (
-	// Version is the format that this package writes, and the only one it reads.
+	// Version is the format version that this package writes, and the only one that it reads.
 	Version = 1
-	// MaxSize is the largest ticket in bytes, before it is text.
+	// MaxSize is the maximum size of a ticket in bytes, before it is encoded as text.
 	MaxSize = 125
-	// MaxAddrs is the number of addresses that a ticket carries.
+	// MaxAddrs is the maximum number of addresses in a ticket.
 	MaxAddrs = 3
-	// LinkPrefix is what stands before the text in a link. The ticket is in the
-	// fragment: no browser sends it anywhere.
+	// LinkPrefix precedes the ticket text in a link. The ticket is in the URL fragment, which
+	// browsers never send to a server.
 	LinkPrefix = "http://redhen.local/p#"
 )
 
-// What New and Parse refuse.
+// Errors returned by [New] and [Parse].
 var (
-	ErrInvalid            = errors.New("ticket: not valid")              // New was given what no ticket can carry
-	ErrNotTicket          = errors.New("ticket: this is not a ticket")   // nothing like one
-	ErrIncomplete         = errors.New("ticket: the line is incomplete") // mistyped, or a part is missing
+	ErrInvalid            = errors.New("ticket: not valid")              // the arguments of New do not make a valid ticket
+	ErrNotTicket          = errors.New("ticket: this is not a ticket")   // the text does not resemble a ticket
+	ErrIncomplete         = errors.New("ticket: the line is incomplete") // the text is mistyped or truncated
 	ErrUnsupportedVersion = errors.New("ticket: made by a newer redhen")
 )
 
-// Secret is the one-time secret. Whoever knows it may ask to join.
+// Secret is the one-time secret of a ticket. Anyone who knows it may ask to join the circle.
 type Secret [16]byte
 
-// NewSecret draws a secret.
+// NewSecret returns a random secret.
 func NewSecret() (s Secret) {
 	rand.Read(s[:]) // never fails (crypto/rand, Go 1.24)
 	return s
 }
 
-// Format prints no secret, whatever the verb.
+// Format implements [fmt.Formatter]. It never prints the secret, whatever the verb.
 func (s Secret) Format(f fmt.State, _ rune) { fmt.Fprint(f, "secret") }
 
-// Relay is a member through which the inviter can be reached.
+// Relay is a member of the circle through which the inviter can be reached.
 type Relay struct {
 	Box  ident.BoxID
 	Addr netip.AddrPort
 }
 
-// Ticket is an invite. Make it with New or Parse: only these give one that has a
-// text. It does not print itself: logs get its ID, people get Text and Link.
+// Ticket is an invitation to join a circle. Create it with [New] or [Parse]; other values have no
+// valid text form. Printing a ticket does not reveal its contents. Logs get its ID, and people get
+// [Ticket.Text] or [Ticket.Link].
 type Ticket struct {
 	Inviter ident.BoxID
 	Secret  Secret
-	Addrs   []netip.AddrPort // of the inviter, best first; TCP and QUIC share the port
-	Relay   *Relay           // nil: none
+	Addrs   []netip.AddrPort // the inviter's addresses, best first; TCP and QUIC share the port
+	Relay   *Relay           // nil if there is no relay
 }
 
-// New makes a ticket. Addresses that nobody could dial, that come twice, that
-// are too many or do not fit are left out, the last ones first; Addrs of the
-// result tells which stayed. The relay always fits and is never left out.
+// New creates a ticket. It omits addresses that are not dialable, are duplicates, exceed [MaxAddrs]
+// or do not fit, and prefers the earlier ones. The Addrs field of the result lists the addresses
+// that remain. The relay always fits and is never omitted.
 func New(inviter ident.BoxID, secret Secret, addrs []netip.AddrPort, relay *Relay) (Ticket, error) {
 	t := Ticket{Inviter: inviter, Secret: secret}
 	switch {
@@ -93,21 +94,23 @@ func New(inviter ident.BoxID, secret Secret, addrs []netip.AddrPort, relay *Rela
 	return t, nil
 }
 
-// canonicalAddr strips what a ticket does not carry: zones, and IPv4 in the clothes of IPv6.
+// canonicalAddr removes what a ticket cannot carry: the IPv6 zone, and the IPv6 mapping of an IPv4
+// address.
 func canonicalAddr(a netip.AddrPort) netip.AddrPort {
 	return netip.AddrPortFrom(a.Addr().Unmap().WithZone(""), a.Port())
 }
 
-// isDialable says whether somebody else could dial a. Link-local IPv6 needs a zone,
-// which means nothing elsewhere. Loopback stays: several boxes may run on one computer.
+// isDialable reports whether another machine could dial a. Link-local IPv6 addresses are excluded
+// because they need a zone, which is meaningless elsewhere. Loopback addresses are allowed because
+// several boxes may run on one computer.
 func isDialable(a netip.AddrPort) bool {
 	ip := a.Addr()
 	return ip.IsValid() && a.Port() != 0 && !ip.IsUnspecified() && !ip.IsMulticast() &&
 		!(ip.Is6() && ip.IsLinkLocalUnicast()) && ip != netip.AddrFrom4([4]byte{255, 255, 255, 255})
 }
 
-// ID names the ticket in lists and logs: 32 hex digits, from which the secret
-// cannot be found. It does not depend on the addresses.
+// ID identifies the ticket in lists and logs. It consists of 32 hex digits, from which the secret
+// cannot be recovered. It does not depend on the addresses.
 func (t Ticket) ID() string {
 	h := sha256.New()
 	h.Write([]byte("redhen ticket\x00"))
@@ -116,11 +119,11 @@ func (t Ticket) ID() string {
 	return hex.EncodeToString(h.Sum(nil)[:16])
 }
 
-// Link returns the ticket as the link that a phone opens at the friend's house.
+// Link returns the ticket as a link for a phone to open at the invited friend's house.
 func (t Ticket) Link() string { return LinkPrefix + t.Text() }
 
-// Format prints the ID, whatever the verb.
+// Format implements [fmt.Formatter]. It prints only the ID, whatever the verb.
 func (t Ticket) Format(f fmt.State, _ rune) { fmt.Fprint(f, "ticket "+t.ID()) }
 
-// LogValue gives logs the ID.
+// LogValue implements [slog.LogValuer]. It logs only the ID.
 func (t Ticket) LogValue() slog.Value { return slog.StringValue(t.ID()) }

@@ -52,7 +52,8 @@ func exampleTicket(t testing.TB) Ticket {
 	return mustNewTicket(t, mustParseAddrs("192.168.1.40:4717", "203.0.113.7:4717"), &Relay{testBoxID(2), mustParseAddr("198.51.100.9:4717")})
 }
 
-// Tickets are printed on cards and outlive a version.
+// TestTicket_GoldenEncoding pins the encoding, because tickets are printed on cards and outlive a
+// release.
 func TestTicket_GoldenEncoding(t *testing.T) {
 	tk := exampleTicket(t)
 	want := "01" + // version
@@ -134,8 +135,8 @@ func TestNew_OmitsUnusableAddresses(t *testing.T) {
 	}
 }
 
-// Whatever is put in, the ticket is small, keeps the relay and at least one
-// address, and can be read again.
+// TestNew_StaysWithinSizeLimit checks with random input that a ticket stays within the size limit,
+// keeps the relay and at least one address, and can be parsed again.
 func TestNew_StaysWithinSizeLimit(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	randomAddr := func() netip.AddrPort {
@@ -193,7 +194,8 @@ func TestNew_RejectsInvalidInput(t *testing.T) {
 
 func errorOf[A any](_ A, err error) error { return err }
 
-// encodeWithChecksum gives bytes a right checksum, as a clever forger would.
+// encodeWithChecksum appends a valid checksum to b and encodes the result as text, as a forger
+// would.
 func encodeWithChecksum(b []byte) string {
 	sum := checksum(b)
 	return base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(append(b, byte(sum>>24), byte(sum>>16), byte(sum>>8), byte(sum)))
@@ -246,7 +248,7 @@ func swapAdjacentChars(s string) string {
 	}
 }
 
-// Any one wrong letter is noticed.
+// TestParse_DetectsTypos checks that any single wrong or missing character is detected.
 func TestParse_DetectsTypos(t *testing.T) {
 	text := exampleTicket(t).Text()
 	for i := range text {
@@ -313,7 +315,7 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// FuzzDecode gets past the checksum.
+// FuzzDecode adds a valid checksum to its input, so that the input reaches the decoder.
 func FuzzDecode(f *testing.F) {
 	encoded := exampleTicket(f).encode()
 	f.Add(encoded[:len(encoded)-crcSize])

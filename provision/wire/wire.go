@@ -1,5 +1,5 @@
-// Package wire is the one encoding of every record that redhen stores, signs or
-// sends: deterministic CBOR (RFC 8949 §4.2.1) with hard limits.
+// Package wire implements the encoding of every record that redhen stores, signs or sends:
+// deterministic CBOR (RFC 8949 §4.2.1) with hard limits.
 package wire
 
 import (
@@ -11,10 +11,10 @@ import (
 	"github.com/fxamacker/cbor/v2"
 )
 
-// MaxFrameSize is the largest frame that ReadFrame accepts, in bytes.
+// MaxFrameSize is the size in bytes of the largest frame that [ReadFrame] accepts.
 const MaxFrameSize = 4 << 20
 
-// ErrTooLarge says that a frame or record is over its limit.
+// ErrTooLarge is returned if a frame or record exceeds its size limit.
 var ErrTooLarge = errors.New("larger than the limit")
 
 var (
@@ -38,7 +38,7 @@ var (
 
 func must[T any](v T, err error) T {
 	if err != nil {
-		panic(err) // the options above are constants
+		panic(err) // the options above are constant, so this is a programming error
 	}
 	return v
 }
@@ -46,15 +46,16 @@ func must[T any](v T, err error) T {
 // Marshal encodes v deterministically: equal values give equal bytes on every box.
 func Marshal(v any) ([]byte, error) { return encMode.Marshal(v) }
 
-// MustMarshal encodes a value of a type that always encodes: structs of
-// integers, strings, byte slices, and slices and maps of those.
+// MustMarshal is like [Marshal], but panics on error. It is for types that always encode: structs
+// of integers, strings, byte slices, and slices and maps of those.
 func MustMarshal(v any) []byte { return must(encMode.Marshal(v)) }
 
-// Unmarshal decodes exactly one record from b into v. It refuses duplicate keys,
-// unknown fields, tags, indefinite lengths, invalid UTF-8 and trailing bytes.
+// Unmarshal decodes exactly one record from b into v. It rejects duplicate keys, unknown fields,
+// tags, indefinite lengths, invalid UTF-8 and trailing bytes.
 func Unmarshal(b []byte, v any) error { return decMode.Unmarshal(b, v) }
 
-// WriteFrame writes b behind its length, a big-endian uint32, in one Write.
+// WriteFrame writes the length of b as a big-endian uint32, followed by b, in a single call to
+// w.Write.
 func WriteFrame(w io.Writer, b []byte) error {
 	if len(b) > MaxFrameSize {
 		return fmt.Errorf("write frame of %d bytes: %w", len(b), ErrTooLarge)
@@ -66,8 +67,8 @@ func WriteFrame(w io.Writer, b []byte) error {
 	return err
 }
 
-// ReadFrame reads one frame of at most limit bytes (MaxFrameSize when 0). At a clean
-// end it returns io.EOF, inside a frame io.ErrUnexpectedEOF.
+// ReadFrame reads one frame of at most limit bytes. A limit of 0 means [MaxFrameSize]. It returns
+// [io.EOF] if the stream ends between frames, and [io.ErrUnexpectedEOF] if it ends inside a frame.
 func ReadFrame(r io.Reader, limit int) ([]byte, error) {
 	if limit <= 0 || limit > MaxFrameSize {
 		limit = MaxFrameSize

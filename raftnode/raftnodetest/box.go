@@ -18,41 +18,43 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// Box is one box; its fields stay when it crashes and restarts.
+// Box is one simulated box. The value stays valid when the box crashes and restarts.
 type Box struct {
 	Name, House string
 	Key         ident.Key
 	KeeperKey   ident.Key
 	Account     ident.AccountID
 	dir         string
-	Node        *raftnode.Node // nil while it is down
+	Node        *raftnode.Node // nil while the box is down
 	Chunks      *chunk.Store
 	Log         *raftlog.Log
 	Disk        *Disk
 
-	// BeforeOpen is called before the Node is opened; an error ends the start there. nil: nothing.
+	// BeforeOpen, if not nil, is called before the Node is opened. If it returns an error,
+	// [Box.Start] fails with that error.
 	BeforeOpen func(raftnode.Config) error
 
 	circle         *Circle
 	runningNode    atomic.Pointer[raftnode.Node]
-	generation     atomic.Uint64 // grows when it starts and when it goes down
+	generation     atomic.Uint64 // incremented at each start and each stop
 	failureAllowed atomic.Bool
 	exitErr        atomic.Pointer[error]
-	exited         chan struct{} // closed when the Node ends
-	clockOffset    atomic.Int64  // seconds by which its clock on the wall is wrong
-	maxChunkBytes  atomic.Int64  // see SetFreeSpace
+	exited         chan struct{} // closed when the Node exits
+	clockOffset    atomic.Int64  // error of the wall clock, in seconds
+	maxChunkBytes  atomic.Int64  // maximum bytes of chunks, or 0; see SetFreeSpace
 	shutdownFunc   func()
 }
 
-// Generation tells one run of the box from another: it is odd while the box is up, and
-// never the same again. An answer counts only when it is the same before and after.
+// Generation returns a counter that identifies the current run of the box. The counter is odd while
+// the box is up, and no value repeats. A response from the box counts only if the counter is the
+// same before and after the request.
 func (b *Box) Generation() uint64 { return b.generation.Load() }
 
-// ErrBoxDown says that a box is down.
+// ErrBoxDown means that a box is not running.
 var ErrBoxDown = errors.New("the box is down")
 
-// RunningNode returns the box's Node; ErrBoxDown when there is none. Unlike the field it
-// may be asked while another goroutine starts and stops the box.
+// RunningNode returns the box's Node, or [ErrBoxDown] if the box is down. Unlike the Node field, it
+// is safe to use while another goroutine starts and stops the box.
 func (b *Box) RunningNode() (*raftnode.Node, error) {
 	if n := b.runningNode.Load(); n != nil {
 		return n, nil
@@ -60,10 +62,11 @@ func (b *Box) RunningNode() (*raftnode.Node, error) {
 	return nil, ErrBoxDown
 }
 
-// AllowFailure lets the box end by itself without failing the test.
+// AllowFailure lets the Node exit with an error without failing the test.
 func (b *Box) AllowFailure() { b.failureAllowed.Store(true) }
 
-// ExitError returns why the box ended by itself since it was started; nil while it did not.
+// ExitError returns the error with which the Node exited on its own since the last start, or nil if
+// it has not done so.
 func (b *Box) ExitError() error {
 	if err := b.exitErr.Load(); err != nil {
 		return *err
@@ -71,7 +74,7 @@ func (b *Box) ExitError() error {
 	return nil
 }
 
-// Start starts a box that is down, from what is on its disk.
+// Start starts a box that is down, using the data on its disk.
 func (b *Box) Start() error {
 	logger := slog.New(b.circle.Logs.newHandler(b.Name, b.circle.cfg.Logger))
 	log, err := b.openLog(logger)
@@ -118,7 +121,8 @@ func (b *Box) Start() error {
 	return nil
 }
 
-// disconnect has nobody hear anything of the box from now on.
+// disconnect takes the box off the network at once and ends its current generation, so that none of
+// its later responses count.
 func (b *Box) disconnect() {
 	if generation := b.generation.Load(); generation%2 == 1 {
 		b.generation.CompareAndSwap(generation, generation+1)
@@ -133,7 +137,8 @@ func (b *Box) fileSystem() vfs.FS {
 	return b.Disk
 }
 
-// openLog opens the raft log; one that is damaged is set aside, as a box does.
+// openLog opens the raft log. Like a real box, it quarantines a corrupt log and starts an empty
+// one.
 func (b *Box) openLog(logger *slog.Logger) (*raftlog.Log, error) {
 	cfg := raftlog.Config{FS: b.fileSystem(), Dir: filepath.Join(b.dir, statedir.RaftLogDir), SegmentBytes: 256 << 10, Logger: logger}
 	log, err := raftlog.Open(cfg)
@@ -147,28 +152,31 @@ func (b *Box) openLog(logger *slog.Logger) (*raftlog.Log, error) {
 	return raftlog.Open(cfg)
 }
 
-// quarantineDir is where a damaged raft log is kept.
+// quarantineDir returns the directory to which a corrupt raft log is moved.
 func (b *Box) quarantineDir() string {
 	return filepath.Join(b.dir, statedir.RaftLogDir+statedir.SuffixQuarantined+"0")
 }
 
+// salvageLog returns the entries that are still readable in the quarantined raft log.
 func (b *Box) salvageLog() (raftlog.EntriesByShard, error) {
 	return raftlog.Salvage(raftlog.Config{FS: b.fileSystem(), Dir: b.quarantineDir(), Logger: slog.New(slog.DiscardHandler)})
 }
 
-// DeleteLog takes the raft log away from a box that is down.
+// DeleteLog deletes the raft log of a box that is down.
 func (b *Box) DeleteLog() error { return b.Disk.clearDir(filepath.Join(b.dir, statedir.RaftLogDir)) }
 
+// runLog runs the raft log in the background. The returned function stops it and waits for it.
 func (b *Box) runLog(log *raftlog.Log) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
-	wg.Go(func() { _ = log.Run(ctx) }) // a stopped log stops the Node, which reports
+	wg.Go(func() { _ = log.Run(ctx) }) // a log failure stops the Node, which reports it
 	return func() {
 		cancel()
 		wg.Wait()
 	}
 }
 
+// runNode runs the Node in the background. The returned function stops it and waits for it.
 func (b *Box) runNode(node *raftnode.Node) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	exited := make(chan struct{})
@@ -178,7 +186,7 @@ func (b *Box) runNode(node *raftnode.Node) (stop func()) {
 	wg.Go(func() {
 		defer close(exited)
 		defer func() {
-			if r := recover(); r != nil && !b.Disk.IsPoweredOff() { // without power its end may be any
+			if r := recover(); r != nil && !b.Disk.IsPoweredOff() { // any panic is acceptable after a power cut
 				panic(r)
 			}
 		}()
@@ -193,7 +201,7 @@ func (b *Box) runNode(node *raftnode.Node) (stop func()) {
 	})
 	wg.Go(func() {
 		select {
-		case <-b.Disk.PowerLost(): // the power of the disk is that of the box
+		case <-b.Disk.PowerLost(): // when the disk loses power, so does the box
 			b.disconnect()
 		case <-exited:
 		}
@@ -204,20 +212,23 @@ func (b *Box) runNode(node *raftnode.Node) (stop func()) {
 	}
 }
 
-// Crash ends a box as kill -9 does: at once off the network, and with everything that
-// was written on its disk, synced or not. It needs a synctest bubble.
+// Crash stops a box as kill -9 does. The box leaves the network at once, and its disk keeps
+// everything that was written, synced or not. Crash must be called in a synctest bubble.
 func (b *Box) Crash() { b.kill(false) }
 
-// CutPower ends a box as a power cut does: of what was not synced, anything may be on
-// its disk. After CutPowerAt it follows the cut that has happened.
+// CutPower stops a box as a power cut does. Any part of the data that was not synced may be lost.
+// If a power cut scheduled with [vfstest.Disk.CutPowerAt] has already happened, CutPower completes
+// that one.
 func (b *Box) CutPower() { b.kill(true) }
 
+// kill stops the box abruptly and restores its directory to the contents that it had at that
+// moment. If cutPower is true, unsynced data may be lost as well.
 func (b *Box) kill(cutPower bool) {
 	if b.Node == nil {
 		return
 	}
 	b.disconnect()
-	synctest.Wait() // nobody is in the middle of a write
+	synctest.Wait() // ensures that no write is in progress
 	b.Disk.CutPower()
 	snapshotDir := b.dir + ".left"
 	if err := copyDir(snapshotDir, b.dir); err != nil {
@@ -229,7 +240,7 @@ func (b *Box) kill(cutPower bool) {
 	}
 }
 
-// Stop ends a box as a planned stop does: leadership moves away first.
+// Stop shuts a box down gracefully. The box transfers its leaderships first.
 func (b *Box) Stop() {
 	if b.Node != nil {
 		b.stopNode()
@@ -238,13 +249,13 @@ func (b *Box) Stop() {
 }
 
 func (b *Box) stopNode() {
-	b.generation.Store((b.generation.Load() + 1) &^ 1) // even: down
+	b.generation.Store((b.generation.Load() + 1) &^ 1) // an even generation means down
 	b.runningNode.Store(nil)
 	b.shutdownFunc()
 	b.Node = nil
 }
 
-// Destroy crashes a box and destroys its disk.
+// Destroy crashes a box and erases its disk, as a house fire would.
 func (b *Box) Destroy() error {
 	if b.Node != nil {
 		b.disconnect()

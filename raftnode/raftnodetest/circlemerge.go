@@ -7,7 +7,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// AddBoxVia starts a fresh box that an inviter admits, or that founds a circle of its own where that is nil.
+// AddBoxVia starts a new box and has inviter admit it. If inviter is nil, the box creates a circle
+// of its own.
 func (c *Circle) AddBoxVia(ctx context.Context, inviter *Box, name, house string) (*Box, error) {
 	b, err := c.StartBoxFromDisk(name, house)
 	switch {
@@ -19,7 +20,7 @@ func (c *Circle) AddBoxVia(ctx context.Context, inviter *Box, name, house string
 	return b, b.joinCircle(ctx, inviter)
 }
 
-// ViewCircleState calls fn with the records at the box.
+// ViewCircleState calls fn with the box's view of the circle state.
 func (b *Box) ViewCircleState(fn func(circlestate.View)) error {
 	n, err := b.RunningNode()
 	if err != nil {
@@ -31,7 +32,8 @@ func (b *Box) ViewCircleState(fn func(circlestate.View)) error {
 	})
 }
 
-// CommitCommand has the box's circle do something; a refusal is an error.
+// CommitCommand commits a command in the box's circle. It returns an error if the command is
+// refused.
 func (b *Box) CommitCommand(ctx context.Context, c circlestate.Command) error {
 	n, err := b.RunningNode()
 	if err != nil {
@@ -44,8 +46,8 @@ func (b *Box) CommitCommand(ctx context.Context, c circlestate.Command) error {
 	return err
 }
 
-// AdvanceMerge takes the next step by which the box's circle, whose keepers all agree, comes to join that of an inviter.
-// It reports whether the records are closed.
+// AdvanceMerge performs the next step of merging the box's circle into the circle of inviter. All
+// keepers consent. It reports whether the state of the box's circle has been closed for the merge.
 func (b *Box) AdvanceMerge(ctx context.Context, inviter *Box, keepers []*Box) (closed bool, err error) {
 	var bundle circlestate.MergeBundle
 	var pending circlestate.PendingMerge
@@ -75,7 +77,8 @@ func (b *Box) AdvanceMerge(ctx context.Context, inviter *Box, keepers []*Box) (c
 	return false, b.CommitCommand(ctx, circlestate.Command{UpdatePendingMerge: &step})
 }
 
-// TransferMergeBundle has an inviter take the closed records of the box's circle.
+// TransferMergeBundle commits the merge bundle of the box's circle in the circle of inviter. The
+// box's circle state must already be closed.
 func (b *Box) TransferMergeBundle(ctx context.Context, inviter *Box) error {
 	var bundle circlestate.MergeBundle
 	var pending circlestate.PendingMerge

@@ -11,10 +11,11 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// RosterEntry is what the records at the box say of a box; zero while it is down.
+// RosterEntry returns the roster entry for the box of, according to this box's circle state. It
+// returns the zero value while this box is down.
 func (b *Box) RosterEntry(of *Box) (box roster.Box) {
 	if n, err := b.RunningNode(); err == nil {
-		_ = n.ViewCircleState(func(v circlestate.View) error { // without a circle nothing is known
+		_ = n.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no roster
 			box, _ = v.Roster().Box(of.Key.BoxID())
 			return nil
 		})
@@ -22,7 +23,7 @@ func (b *Box) RosterEntry(of *Box) (box roster.Box) {
 	return box
 }
 
-// rosterRefs names boxes as a change of the roster does.
+// rosterRefs returns the sorted list by which a roster change refers to the given boxes.
 func rosterRefs(r *roster.State, boxes []*Box) (list []roster.BoxRevision) {
 	for _, b := range boxes {
 		box, _ := r.Box(b.Key.BoxID())
@@ -32,7 +33,8 @@ func rosterRefs(r *roster.State, boxes []*Box) (list []roster.BoxRevision) {
 	return list
 }
 
-// SignSplit has the keepers of some boxes say at this one that boxes part. The circle sees to the rest.
+// SignSplit submits, at this box, a circle split in which the boxes in leaving leave. The keepers
+// of the signers sign it. The circle carries out the remaining steps.
 func (b *Box) SignSplit(ctx context.Context, leaving, signers []*Box) error {
 	n, err := b.RunningNode()
 	if err != nil {
@@ -57,7 +59,8 @@ func (b *Box) SignSplit(ctx context.Context, leaving, signers []*Box) error {
 	return err
 }
 
-// StartOwnCircle has the box go on as a circle of its own, into which others may follow it.
+// StartOwnCircle makes the box continue as a new circle of its own. The boxes in with may follow it
+// into that circle.
 func (b *Box) StartOwnCircle(ctx context.Context, with ...*Box) error {
 	n, err := b.RunningNode()
 	if err != nil {
@@ -71,8 +74,9 @@ func (b *Box) StartOwnCircle(ctx context.Context, with ...*Box) error {
 	})
 }
 
-// MoveToCircleOf has the box move into the circle of another one, which counts it. It has ended when that
-// returns, and goes on at its next start.
+// MoveToCircleOf moves the box into the circle of another box. That circle must already list the
+// box as a member. The Node has exited when MoveToCircleOf returns, and the move is completed at
+// the next start.
 func (b *Box) MoveToCircleOf(ctx context.Context, to *Box) error {
 	n, err := b.RunningNode()
 	target, err2 := to.RunningNode()
@@ -93,10 +97,11 @@ func (b *Box) MoveToCircleOf(ctx context.Context, to *Box) error {
 	return err
 }
 
-// CircleID is the circle that the records at the box are of; empty while it is down.
+// CircleID returns the ID of the circle in the box's circle state, or an empty ID while the box is
+// down.
 func (b *Box) CircleID() (id ident.CircleID) {
 	if n, err := b.RunningNode(); err == nil {
-		_ = n.ViewCircleState(func(v circlestate.View) error { // without a circle there is none
+		_ = n.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no circle ID
 			id = v.Roster().Circle()
 			return nil
 		})

@@ -5,18 +5,22 @@ import (
 	"unsafe"
 )
 
-// now is the box's clock. SetClockOffset moves its wall alone, as a correction by NTP does: the
-// differences of two times, which Go takes from the monotonic clock, are always true.
+// now returns the time on the box's clock. [Box.SetClockOffset] moves only the wall clock, as an
+// NTP correction does. Go computes the difference between two times from the monotonic clock, so
+// durations stay correct.
 func (b *Box) now() time.Time {
 	return shiftWallClock(time.Now(), b.clockOffset.Load())
 }
 
-// SetClockOffset has the box's clock on the wall jump to so many seconds from the truth.
+// SetClockOffset sets the box's wall clock to the given number of seconds after the true time.
 func (b *Box) SetClockOffset(seconds int64) { b.clockOffset.Store(seconds) }
 
-// shiftWallClock moves the wall of a time of a synctest bubble, which has no monotonic reading,
-// and gives it one. The time package has no way to do that: its first word is a flag, 33
-// bits of seconds since 1885 and 30 of nanoseconds, its second the monotonic clock.
+// shiftWallClock returns t with its wall clock reading shifted by the given number of seconds.
+// Times in a synctest bubble have no monotonic reading, so the function also adds one.
+//
+// Package time offers no way to do this, so the function writes the fields of [time.Time] directly.
+// The first word holds a flag, 33 bits of seconds since 1885, and 30 bits of nanoseconds. The
+// second word holds the monotonic reading.
 func shiftWallClock(t time.Time, seconds int64) time.Time {
 	const hasMonotonic, secondsFrom1885To1970 = 1 << 63, 62135596800 - 59453308800
 	words := (*struct {

@@ -9,7 +9,7 @@ import (
 	"redhen/raftnode"
 )
 
-// shardStatuses returns what every box that is up says of a shard.
+// shardStatuses returns the status of a shard as reported by each running box.
 func (c *Circle) shardStatuses(ctx context.Context, shard ident.ShardID) (map[*Box]raftnode.ShardStatus, error) {
 	found := map[*Box]raftnode.ShardStatus{}
 	for _, b := range c.RunningBoxes() {
@@ -26,7 +26,8 @@ func (c *Circle) shardStatuses(ctx context.Context, shard ident.ShardID) (map[*B
 	return found, nil
 }
 
-// leaderStatus returns what the leader says, the one of the highest term; false while there is none.
+// leaderStatus returns the status of a shard as reported by the leader with the highest term. ok is
+// false if there is no leader.
 func (c *Circle) leaderStatus(ctx context.Context, shard ident.ShardID) (best raftnode.ShardStatus, ok bool, err error) {
 	shards, err := c.shardStatuses(ctx, shard)
 	for _, sh := range shards {
@@ -37,7 +38,7 @@ func (c *Circle) leaderStatus(ctx context.Context, shard ident.ShardID) (best ra
 	return best, ok, err
 }
 
-// HasVoters reports whether exactly these boxes vote, by the leader's word.
+// HasVoters reports whether, according to the leader, exactly the given boxes are voters.
 func (c *Circle) HasVoters(ctx context.Context, shard ident.ShardID, boxes ...string) (bool, error) {
 	sh, ok, err := c.leaderStatus(ctx, shard)
 	var names []string
@@ -56,8 +57,8 @@ func sameNames(a, b []string) bool {
 	return slices.Equal(a, b)
 }
 
-// HasHolders reports whether exactly these of the boxes that are up hold a replica,
-// and the leader counts exactly them.
+// HasHolders reports whether exactly the given boxes, among those that are running, hold a replica,
+// and whether the leader's membership lists exactly these boxes.
 func (c *Circle) HasHolders(ctx context.Context, shard ident.ShardID, boxes ...string) (bool, error) {
 	shards, err := c.shardStatuses(ctx, shard)
 	if err != nil {
@@ -79,7 +80,8 @@ func (c *Circle) HasHolders(ctx context.Context, shard ident.ShardID, boxes ...s
 	return ok, err
 }
 
-// AllReplicasComplete reports whether every replica has every entry and every chunk, by the leader's word.
+// AllReplicasComplete reports whether, according to the leader, every replica has every entry and
+// every chunk.
 func (c *Circle) AllReplicasComplete(ctx context.Context, shard ident.ShardID) (bool, error) {
 	sh, ok, err := c.leaderStatus(ctx, shard)
 	for _, m := range sh.Members {
@@ -88,8 +90,8 @@ func (c *Circle) AllReplicasComplete(ctx context.Context, shard ident.ShardID) (
 	return ok, err
 }
 
-// StatesEqual reports whether all replicas that are up have applied the same entries and
-// have equal states. Different states at one index are an error.
+// StatesEqual reports whether all running replicas have applied the same entries and have equal
+// states. It returns an error if two replicas have different states at the same index.
 func (c *Circle) StatesEqual(shard ident.ShardID) (bool, error) {
 	type state struct {
 		index uint64
@@ -100,7 +102,7 @@ func (c *Circle) StatesEqual(shard ident.ShardID) (bool, error) {
 		var st state
 		var err error
 		if st.index, st.hash, err = b.Node.StateHash(shard); err != nil {
-			continue // no replica
+			continue // the box has no replica
 		}
 		for _, o := range all {
 			if o.index == st.index && o.hash != st.hash {
@@ -117,7 +119,7 @@ func (c *Circle) StatesEqual(shard ident.ShardID) (bool, error) {
 	return len(all) > 0, nil
 }
 
-// AllWritesResolved reports whether no box that is up has an unsettled write.
+// AllWritesResolved reports whether no running box has an unresolved write.
 func (c *Circle) AllWritesResolved(ctx context.Context, shard ident.ShardID) (bool, error) {
 	shards, err := c.shardStatuses(ctx, shard)
 	for _, sh := range shards {
@@ -128,7 +130,7 @@ func (c *Circle) AllWritesResolved(ctx context.Context, shard ident.ShardID) (bo
 	return err == nil, err
 }
 
-// AllReplicasAsleep reports whether every replica that is up sleeps.
+// AllReplicasAsleep reports whether every running replica of the shard is asleep.
 func (c *Circle) AllReplicasAsleep(ctx context.Context, shard ident.ShardID) (bool, error) {
 	shards, err := c.shardStatuses(ctx, shard)
 	for _, sh := range shards {
@@ -139,13 +141,13 @@ func (c *Circle) AllReplicasAsleep(ctx context.Context, shard ident.ShardID) (bo
 	return err == nil && len(shards) > 0, err
 }
 
-// IsLeader reports whether a box leads.
+// IsLeader reports whether the named box is the leader of the shard.
 func (c *Circle) IsLeader(ctx context.Context, shard ident.ShardID, box string) (bool, error) {
 	sh, ok, err := c.leaderStatus(ctx, shard)
 	return ok && c.BoxName(sh.Leader) == box, err
 }
 
-// AgreeOnLeader reports whether one of these boxes leads, and all of them know it.
+// AgreeOnLeader reports whether one of the given boxes is the leader and all of them know it.
 func (c *Circle) AgreeOnLeader(ctx context.Context, shard ident.ShardID, boxes ...string) (bool, error) {
 	shards, err := c.shardStatuses(ctx, shard)
 	if err != nil {
@@ -160,7 +162,8 @@ func (c *Circle) AgreeOnLeader(ctx context.Context, shard ident.ShardID, boxes .
 	return ok, nil
 }
 
-// IsPartitioned reports whether a box knows that it is apart.
+// IsPartitioned reports whether the named box knows that it is partitioned from the rest of the
+// shard.
 func (c *Circle) IsPartitioned(ctx context.Context, shard ident.ShardID, box string) (bool, error) {
 	shards, err := c.shardStatuses(ctx, shard)
 	return shards[c.Box(box)].Partitioned, err

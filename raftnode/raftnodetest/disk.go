@@ -14,31 +14,31 @@ import (
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
-// Disk is the disk of one box, in memory but for the state files, which bbolt maps and
-// which lie in a folder. Raft log, chunks and journals lie in memory, on a disk that loses
-// its power with whatever was not synced, fills up, and lies.
+// Disk is the simulated disk of one box. The raft log, chunks and journals are stored in memory, on
+// a disk that can lose unsynced data in a power cut, fill up, and ignore syncs. State files are
+// stored in a real directory, because bbolt maps them into memory.
 //
-// bbolt writes nothing between its commits and syncs each of them, so that a state file,
-// copied while nobody is in the middle of a commit, is what a power cut leaves of it.
-// Cuts within a commit are for the replays of TestPowerCuts. The notes in single files
-// (package onefile) are synced before anybody relies on them.
+// bbolt writes nothing between commits and syncs every commit. A copy of a state file that is taken
+// while no commit is in progress therefore equals what a power cut would leave. Power cuts during a
+// commit are covered by the replays in TestPowerCuts. Small files written with package atomicfile
+// are synced before anything relies on them.
 type Disk struct {
 	*vfstest.Disk
-	dir          string // of the state files
+	dir          string // holds the state files
 	rng          *rand.Rand
-	droppedSyncs bool // some syncs since the last start did nothing
+	droppedSyncs bool // syncs have been ignored since the last start
 }
 
 var _ vfs.FS = (*Disk)(nil)
 
-// newDisk returns an empty disk whose accidents are drawn from the seed and the name.
+// newDisk returns an empty disk whose random faults are determined by seed and name.
 func newDisk(seed uint64, name, dir string) *Disk {
 	h := fnv.New64a()
 	h.Write([]byte(name))
 	return &Disk{Disk: vfstest.New(seed ^ h.Sum64()), dir: dir, rng: rand.New(rand.NewPCG(seed, h.Sum64()))}
 }
 
-// SetFull makes the disk full, or gives it room again.
+// SetFull makes the disk full or, if full is false, removes the capacity limit.
 func (d *Disk) SetFull(full bool) {
 	if full {
 		d.SetCapacity(max(1, d.UsedBytes()))
@@ -47,8 +47,8 @@ func (d *Disk) SetFull(full bool) {
 	}
 }
 
-// StartDroppingSyncs lets no sync of the log, the chunks and the journals do anything from now on;
-// of the state files as they are now, the next power cut may go back to any.
+// StartDroppingSyncs makes all later syncs of the raft log, chunks and journals do nothing. The
+// next power cut may also roll the state files back to their current contents.
 func (d *Disk) StartDroppingSyncs() error {
 	if d.droppedSyncs {
 		return nil
@@ -58,13 +58,16 @@ func (d *Disk) StartDroppingSyncs() error {
 	return copyDir(d.rollbackDir(), d.dir)
 }
 
-// HasDroppedSyncs reports whether syncs did nothing since the box was started.
+// HasDroppedSyncs reports whether syncs have been ignored since the box was started.
 func (d *Disk) HasDroppedSyncs() bool { return d.droppedSyncs }
 
+// rollbackDir returns the directory that holds the state files as they were when the disk began to
+// ignore syncs.
 func (d *Disk) rollbackDir() string { return d.dir + ".honest" }
 
-// prepareRestart is the disk at the next start: after a power cut, which it may have had
-// already, or after a kill, which leaves everything that was written.
+// prepareRestart prepares the disk for the next start of the box. If cut is true, it simulates a
+// power cut, or completes one that has already happened. Otherwise it simulates a killed process,
+// which loses nothing that was written.
 func (d *Disk) prepareRestart(cut bool) error {
 	if !cut && !d.IsPoweredOff() {
 		return nil
@@ -84,7 +87,7 @@ func (d *Disk) prepareRestart(cut bool) error {
 	return os.RemoveAll(d.rollbackDir())
 }
 
-// clearDir removes every file in a directory in memory.
+// clearDir removes every file in an in-memory directory.
 func (d *Disk) clearDir(dir string) error {
 	names, err := d.ReadDir(dir)
 	for _, name := range names {
@@ -93,7 +96,8 @@ func (d *Disk) clearDir(dir string) error {
 	return errors.Join(err, d.SyncDir(dir))
 }
 
-// moveDirContents moves every file of a directory in memory to another, in place of what is there.
+// moveDirContents moves all files from one in-memory directory to another, replacing the contents
+// of the destination.
 func (d *Disk) moveDirContents(from, to string) error {
 	names, err := d.ReadDir(from)
 	err = errors.Join(err, d.MkdirAll(to), d.clearDir(to))
@@ -103,7 +107,8 @@ func (d *Disk) moveDirContents(from, to string) error {
 	return errors.Join(err, d.SyncDir(from), d.SyncDir(to))
 }
 
-// CorruptTextInLog turns one bit of the raft log wherever a text stands in it, and reports how often.
+// CorruptTextInLog flips one bit in every occurrence of text in the raft log, and returns the
+// number of occurrences.
 func (b *Box) CorruptTextInLog(text string) (n int, err error) {
 	dir := filepath.Join(b.dir, statedir.RaftLogDir)
 	names, err := b.Disk.ReadDir(dir)
@@ -129,20 +134,20 @@ func (b *Box) CorruptTextInLog(text string) (n int, err error) {
 	return n, err
 }
 
-// ChunkFiles returns the names of the chunks on the box's disk.
+// ChunkFiles returns the paths of the chunk files on the box's disk.
 func (b *Box) ChunkFiles() (files []string) {
 	dir := filepath.Join(b.dir, statedir.ChunksDir)
 	folders, err := b.Disk.ReadDir(dir)
 	for _, folder := range folders {
 		if len(folder) != 2 {
-			continue // not of chunks
+			continue // not a chunk directory
 		}
 		var names []string
 		if names, err = b.Disk.ReadDir(filepath.Join(dir, folder)); err != nil {
 			break
 		}
 		for _, name := range names {
-			if len(name) == 64 { // SHA-256
+			if len(name) == 64 { // a SHA-256 hash in hex
 				files = append(files, filepath.Join(dir, folder, name))
 			}
 		}
@@ -153,7 +158,7 @@ func (b *Box) ChunkFiles() (files []string) {
 	return files
 }
 
-// copyDir puts a copy of a folder in the place of another.
+// copyDir replaces the directory to with a copy of the directory from.
 func copyDir(to, from string) error {
 	if err := os.RemoveAll(to); err != nil {
 		return err

@@ -4,8 +4,8 @@ import "errors"
 
 var errBoxRunning = errors.New("the box runs")
 
-// SnapshotDisk copies the whole disk of a box that is down. putBack puts the copy in the
-// place of the disk, when the box is down again.
+// SnapshotDisk copies the whole disk of a box that is down. The returned function replaces the disk
+// with that copy. The box must be down then, too.
 func (b *Box) SnapshotDisk() (restore func() error, err error) {
 	if b.Node != nil {
 		return nil, errBoxRunning

@@ -12,7 +12,8 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// Put writes a file, over what this box sees at the path.
+// Put writes a file, replacing the version that this box sees at the path. It returns the outcome
+// and the number of houses in which the write is durable.
 func (b *Box) Put(ctx context.Context, space ident.ShardID, name string, data []byte) (catalog.Outcome, int, error) {
 	op, err := b.PreparePut(ctx, space, name, data)
 	if err != nil {
@@ -29,8 +30,8 @@ func (b *Box) submitWrite(ctx context.Context, space ident.ShardID, op catalog.O
 	return n.Space(space).Write(ctx, b.Account, op, 0)
 }
 
-// PreparePut uploads data and returns the operation that puts it at a path, over what
-// this box sees there.
+// PreparePut uploads data and returns the operation that would store it at a path, replacing the
+// version that this box sees there.
 func (b *Box) PreparePut(ctx context.Context, space ident.ShardID, name string, data []byte) (catalog.Op, error) {
 	n, err := b.RunningNode()
 	if err != nil {
@@ -54,14 +55,14 @@ func (b *Box) PreparePut(ctx context.Context, space ident.ShardID, name string, 
 	return op, nil
 }
 
-// resolveParent returns the directory and the name of a path.
+// resolveParent returns the ID of a path's parent directory and the path's last element.
 func (b *Box) resolveParent(ctx context.Context, space ident.ShardID, name string) (catalog.NodeID, string, error) {
 	dir, base := path.Split(name)
 	e, err := b.Stat(ctx, space, strings.Trim(dir, "/"))
 	return e.Node, base, err
 }
 
-// Mkdir makes a directory.
+// Mkdir creates a directory.
 func (b *Box) Mkdir(ctx context.Context, space ident.ShardID, name string) (catalog.Outcome, int, error) {
 	op := catalog.Op{Kind: catalog.Mkdir}
 	var err error
@@ -71,7 +72,7 @@ func (b *Box) Mkdir(ctx context.Context, space ident.ShardID, name string) (cata
 	return b.submitWrite(ctx, space, op)
 }
 
-// Move gives what this box sees at a path another one.
+// Move moves the file or directory that this box sees at the path from to the path to.
 func (b *Box) Move(ctx context.Context, space ident.ShardID, from, to string) (catalog.Outcome, int, error) {
 	e, err := b.Stat(ctx, space, from)
 	if err != nil {
@@ -84,7 +85,7 @@ func (b *Box) Move(ctx context.Context, space ident.ShardID, from, to string) (c
 	return b.submitWrite(ctx, space, op)
 }
 
-// Remove removes what this box sees at a path.
+// Remove removes the file or directory that this box sees at a path.
 func (b *Box) Remove(ctx context.Context, space ident.ShardID, name string) (catalog.Outcome, int, error) {
 	e, err := b.Stat(ctx, space, name)
 	if err != nil {
@@ -94,7 +95,7 @@ func (b *Box) Remove(ctx context.Context, space ident.ShardID, name string) (cat
 	return b.submitWrite(ctx, space, op)
 }
 
-// Get reads a file.
+// Get returns the contents of a file.
 func (b *Box) Get(ctx context.Context, space ident.ShardID, path string) ([]byte, error) {
 	n, err := b.RunningNode()
 	if err != nil {
@@ -110,7 +111,7 @@ func (b *Box) Get(ctx context.Context, space ident.ShardID, path string) ([]byte
 	return io.ReadAll(r)
 }
 
-// Stat returns what this box sees at a path.
+// Stat returns the catalog entry that this box sees at a path.
 func (b *Box) Stat(ctx context.Context, space ident.ShardID, path string) (catalog.Entry, error) {
 	n, err := b.RunningNode()
 	if err != nil {

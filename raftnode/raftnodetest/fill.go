@@ -15,13 +15,16 @@ import (
 )
 
 const (
-	filesPerFolder      = 1000    // files in a folder
-	filesPerTransaction = 250_000 // files in a transaction
+	filesPerFolder      = 1000    // files per folder
+	filesPerTransaction = 250_000 // files per transaction
 )
 
-// PopulateState puts many files into the state of a space, whose box is off and stands alone: no log has them. They
-// are named by GeneratedFileName, and share the contents with chunks that the space has; without one, each
-// holds its own name. The state and its second copy are left compact, as after a snapshot.
+// PopulateState adds the given number of files directly to the state file of a space. The box must
+// be stopped and must be the only holder of the space, because no raft log contains these files.
+//
+// [GeneratedFileName] gives the names of the files. The files reuse the chunked contents that the
+// space already has. If it has none, each file contains its own name. The state file and its backup
+// copy are left compacted, as after a snapshot.
 func PopulateState(statePath string, files int) error {
 	if _, err := os.Stat(statePath); err != nil {
 		return err
@@ -47,7 +50,8 @@ func PopulateState(statePath string, files int) error {
 	return os.Rename(statePath+statedir.SuffixNew, statePath)
 }
 
-// GeneratedFileName returns the folder and the name of the nth file of Fill, from 0. No two have the same name.
+// GeneratedFileName returns the folder and the name of the nth file that [PopulateState] creates,
+// counting from 0. All names are distinct.
 func GeneratedFileName(n int) (folder, name string) {
 	words := [...]string{
 		"Urlaub", "Rechnung", "holiday", "Straße", "birthday", "Zeugnis", "garden", "Küche", "invoice", "Hochzeit", "letter",
@@ -67,6 +71,7 @@ func GeneratedFileName(n int) (folder, name string) {
 	return folder, fmt.Sprintf("%s_%08x_%d.txt", word(), r.Uint32(), n)
 }
 
+// fileGenerator generates the files for [PopulateState].
 type fileGenerator struct {
 	nowMillis  int64
 	contents   []manifest.Content
@@ -75,6 +80,8 @@ type fileGenerator struct {
 	currentDir catalog.NodeID
 }
 
+// collectContents collects the chunked contents in the state, so that the generated files can reuse
+// them.
 func (f *fileGenerator) collectContents(r kv.Reader) error {
 	for c := range (catalog.View{Reader: r}).Contents() {
 		if len(c.Chunks) > 0 {
@@ -84,7 +91,7 @@ func (f *fileGenerator) collectContents(r kv.Reader) error {
 	return nil
 }
 
-// createFiles makes files until there are so many.
+// createFiles creates files until their total number reaches upTo.
 func (f *fileGenerator) createFiles(tx kv.Writer, index uint64, upTo int) (err error) {
 	for ; f.fileCount < upTo && err == nil; f.fileCount++ {
 		folder, name := GeneratedFileName(f.fileCount)

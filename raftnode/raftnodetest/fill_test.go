@@ -9,7 +9,8 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// Rule: a filled state is at the entry that it was at, and has each file under its name.
+// TestPopulateState_AddsFilesAtSameIndex checks that the applied index does not change and that
+// every generated file is found under its name.
 func TestPopulateState_AddsFilesAtSameIndex(t *testing.T) {
 	const files = filesPerFolder + 1
 	path := filepath.Join(t.TempDir(), "state.db")

@@ -8,12 +8,13 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// AnnounceLevel has the box tell the circle which level of formats it reads. One that has not is of the first.
+// AnnounceLevel makes the box tell the circle which format level it can read. A box that has
+// announced nothing counts as level 1.
 func (b *Box) AnnounceLevel(ctx context.Context, level uint64) error {
 	return b.UpdateSettings(ctx, func(s *circlestate.BoxSettings) { s.SupportedLevel = level })
 }
 
-// UpdateSettings changes the settings of the box.
+// UpdateSettings applies change to the box's settings in the circle state.
 func (b *Box) UpdateSettings(ctx context.Context, change func(*circlestate.BoxSettings)) error {
 	n, err := b.RunningNode()
 	if err != nil {
@@ -35,7 +36,8 @@ func (b *Box) UpdateSettings(ctx context.Context, change func(*circlestate.BoxSe
 	return err
 }
 
-// RaiseLevel has all boxes that are up say that they read a level, and waits until each knows that the circle has it.
+// RaiseLevel makes every running box announce a format level, and waits until each of them knows
+// that the circle has reached that level.
 func (c *Circle) RaiseLevel(ctx context.Context, level uint64) error {
 	for _, b := range c.RunningBoxes() {
 		if err := b.AnnounceLevel(ctx, level); err != nil {

@@ -11,22 +11,24 @@ import (
 	"time"
 )
 
-// LogRecorder is what the boxes of a circle logged, at every level.
+// LogRecorder collects the log records of all boxes in a circle. It records debug messages only if
+// [Config.Logger] is set.
 type LogRecorder struct {
 	mu    sync.Mutex
 	lines []LogLine
 }
 
-// LogLine is one line of a box's log.
+// LogLine is one record in a box's log.
 type LogLine struct {
 	Time    time.Time
 	Box     string
 	Level   slog.Level
 	Message string
-	Attrs   string // key=value, separated by spaces
+	Attrs   string // key=value pairs, separated by spaces
 }
 
-// Find returns the lines of one message, of a box or of all ("").
+// Find returns the records with the given message that the named box logged. If box is empty, it
+// searches the records of all boxes.
 func (s *LogRecorder) Find(box, message string) []LogLine {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -35,17 +37,17 @@ func (s *LogRecorder) Find(box, message string) []LogLine {
 	})
 }
 
-// Reset forgets what was said so far.
+// Reset discards all records collected so far.
 func (s *LogRecorder) Reset() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.lines = nil
 }
 
-// Dump writes the last n lines of info and above into a test's log.
+// Dump writes the last n records of level Info or higher to the test's log.
 func (s *LogRecorder) Dump(t testing.TB, n int) { s.DumpBefore(t, n, time.Now()) }
 
-// DumpBefore is Dump of what was said up to a moment.
+// DumpBefore is like [LogRecorder.Dump], but ignores records logged after end.
 func (s *LogRecorder) DumpBefore(t testing.TB, n int, end time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -55,7 +57,8 @@ func (s *LogRecorder) DumpBefore(t testing.TB, n int, end time.Time) {
 	}
 }
 
-// newHandler collects what one box logs, and passes it on to next if there is one.
+// newHandler returns a handler that records what one box logs and forwards it to next, if next is
+// not nil.
 func (s *LogRecorder) newHandler(box string, next *slog.Logger) slog.Handler {
 	h := &recordingHandler{recorder: s, box: box}
 	if next != nil {
@@ -64,6 +67,7 @@ func (s *LogRecorder) newHandler(box string, next *slog.Logger) slog.Handler {
 	return h
 }
 
+// recordingHandler is the [slog.Handler] that adds the records of one box to a [LogRecorder].
 type recordingHandler struct {
 	recorder *LogRecorder
 	box      string
@@ -108,5 +112,5 @@ func (h *recordingHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 	return &c
 }
 
-// WithGroup implements slog.Handler; nobody here uses groups.
+// WithGroup implements slog.Handler. It ignores the group, because the boxes do not use groups.
 func (h *recordingHandler) WithGroup(string) slog.Handler { return h }

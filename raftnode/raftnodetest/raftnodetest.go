@@ -1,6 +1,11 @@
-// Package raftnodetest runs a whole circle of Nodes in one process, on an
-// in-memory network and on disks that are simulated (Disk): boxes that are added,
-// crash, lose their power, restart, burn, and are cut off from each other.
+// Package raftnodetest runs a whole circle of Nodes in one process, on an in-memory network and on
+// simulated disks (see [Disk]). Tests can add, crash, restart and destroy boxes, cut their power,
+// and partition the network.
+//
+// A space is a tree of files. A shard is the raft group that replicates one space or the circle
+// state, and a replica is one box's copy of a shard. The roster lists the boxes of the circle. In a
+// takeover, the remaining boxes continue without those that are lost. A branch is a replica's state
+// that has diverged and must be merged back.
 package raftnodetest
 
 import (
@@ -25,30 +30,31 @@ import (
 	"redhen/raftnode/raftnodetest/seeded"
 )
 
-// Config says how the boxes of a circle run.
+// Config configures the boxes of a test circle.
 type Config struct {
 	Seed                 uint64
-	SecondVoterDelay     time.Duration // 0: one second
-	RetainedLogEntries   uint64        // see raftnode.Config
+	SecondVoterDelay     time.Duration // 0 means one second
+	RetainedLogEntries   uint64        // this and the next six fields: see raftnode.Config
 	CompactionThreshold  uint64
 	GCInterval           time.Duration
 	GCGracePeriod        time.Duration
 	EndedSpaceRetention  time.Duration
 	KeeperReserveDivisor int64
 	NoticeHourLength     time.Duration
-	Logger               *slog.Logger // nil: none
+	Logger               *slog.Logger // nil means no log output
 
-	// Dir is where the boxes' folders are; empty: a folder of the test. With UseRealDisk they hold
-	// everything, on the real disk: the boxes then may be stopped, but not lose their power.
+	// Dir is the parent of the boxes' state directories. If it is empty, a temporary directory of
+	// the test is used. If UseRealDisk is set, the boxes store everything there, on the real disk.
+	// They can then be stopped, but their power cannot be cut.
 	Dir         string
 	UseRealDisk bool
 }
 
-// Circle is several boxes in one process.
+// Circle is a set of boxes that run in one process.
 type Circle struct {
 	T    testing.TB
 	Mesh *transport.MemNetwork
-	Logs *LogRecorder // what the boxes logged
+	Logs *LogRecorder // log records of all boxes
 	cfg  Config
 	dir  string
 
@@ -57,7 +63,7 @@ type Circle struct {
 	boxNames []string
 }
 
-// New makes a circle without boxes. It ends with the test.
+// New returns a circle without boxes. The circle is closed when the test ends.
 func New(t testing.TB, cfg Config) *Circle {
 	if cfg.SecondVoterDelay == 0 {
 		cfg.SecondVoterDelay = time.Second
@@ -69,13 +75,14 @@ func New(t testing.TB, cfg Config) *Circle {
 	t.Cleanup(func() {
 		c.Close()
 		if seeded.Deterministic {
-			t.Logf("network trace %016x", c.Mesh.TraceHash()) // equal in all runs of a seed
+			t.Logf("network trace %016x", c.Mesh.TraceHash()) // the same in every run with this seed
 		}
 	})
 	return c
 }
 
-// Close stops every box.
+// Close crashes every box and closes the network. It fails the test if a box has files that package
+// statedir does not list.
 func (c *Circle) Close() {
 	for _, b := range c.AllBoxes() {
 		b.Crash()
@@ -86,7 +93,7 @@ func (c *Circle) Close() {
 	c.Mesh.Close()
 }
 
-// AllBoxes returns the boxes in the order in which they were added.
+// AllBoxes returns all boxes in the order in which they were added.
 func (c *Circle) AllBoxes() []*Box {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -97,7 +104,7 @@ func (c *Circle) AllBoxes() []*Box {
 	return list
 }
 
-// Box returns a box by its name.
+// Box returns the box with the given name. It fails the test if there is none.
 func (c *Circle) Box(name string) *Box {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -108,7 +115,7 @@ func (c *Circle) Box(name string) *Box {
 	return b
 }
 
-// deriveKey gives keys that follow from the seed and a name.
+// deriveKey returns a key that is determined by the circle's seed and name.
 func (c *Circle) deriveKey(name string) ident.Key {
 	seed := sha256.Sum256(fmt.Appendf(nil, "%d %s", c.cfg.Seed, name))
 	k, err := ident.KeyFromSeed(seed[:])
@@ -118,7 +125,8 @@ func (c *Circle) deriveKey(name string) ident.Key {
 	return k
 }
 
-// BoxName returns the name of a box; for one that is not of this circle its ID.
+// BoxName returns the name of the box with the given ID, or the ID itself if the box does not
+// belong to this circle.
 func (c *Circle) BoxName(id ident.BoxID) string {
 	for _, b := range c.AllBoxes() {
 		if b.Key.BoxID() == id {
@@ -133,8 +141,8 @@ func (c *Circle) RunningBoxes() []*Box {
 	return slices.DeleteFunc(c.AllBoxes(), func(b *Box) bool { return b.Node == nil })
 }
 
-// AddBox starts a fresh box: the first one founds the circle, the others are
-// admitted by the first one that is up.
+// AddBox starts a new box. The first box creates the circle. Each later box is admitted by the
+// first box that is up.
 func (c *Circle) AddBox(ctx context.Context, name, house string) (*Box, error) {
 	inviter := c.anyRunningBox()
 	b, err := c.StartBoxFromDisk(name, house)
@@ -147,7 +155,8 @@ func (c *Circle) AddBox(ctx context.Context, name, house string) (*Box, error) {
 	return b, b.joinCircle(ctx, inviter)
 }
 
-// StartBoxFromDisk starts a box of a circle of the same seed with what is in its folder.
+// StartBoxFromDisk starts a box from the existing contents of its state directory, without creating
+// or joining a circle. The contents must come from a circle with the same seed.
 func (c *Circle) StartBoxFromDisk(name, house string) (*Box, error) {
 	b := &Box{
 		Name: name, House: house, circle: c, dir: filepath.Join(c.dir, name),
@@ -165,7 +174,8 @@ func (c *Circle) StartBoxFromDisk(name, house string) (*Box, error) {
 	return b, nil
 }
 
-// boxIDs lists all boxes, as a box remembers them beside its directory.
+// boxIDs returns the IDs of all boxes. It stands in for the list of peers that a real box stores
+// outside its circle state.
 func (c *Circle) boxIDs() (ids []ident.BoxID) {
 	for _, b := range c.AllBoxes() {
 		ids = append(ids, b.Key.BoxID())
@@ -173,12 +183,12 @@ func (c *Circle) boxIDs() (ids []ident.BoxID) {
 	return ids
 }
 
-// anyRunningBox returns a box that is up, one that knows that it is in the circle if there is any: who was
-// let in a moment ago does not know it yet.
+// anyRunningBox returns a running box, or nil if there is none. It prefers a box that knows that it
+// is a member of the circle. A box that was admitted a moment ago does not know this yet.
 func (c *Circle) anyRunningBox() *Box {
 	up := c.RunningBoxes()
 	i := slices.IndexFunc(up, func(b *Box) (member bool) {
-		_ = b.Node.ViewCircleState(func(v circlestate.View) error { // without a circle it is no member
+		_ = b.Node.ViewCircleState(func(v circlestate.View) error { // a box without a circle is not a member
 			member = v.Roster().IsActive(b.Key.BoxID())
 			return nil
 		})
@@ -194,7 +204,7 @@ func (c *Circle) houseID(name string) ident.HouseID {
 	return ident.HouseID(fmt.Sprintf("%x", sha256.Sum256([]byte("house "+name)))[:16])
 }
 
-// Dir is the box's state directory.
+// Dir returns the box's state directory.
 func (b *Box) Dir() string { return b.dir }
 
 func (b *Box) keeperAccount() circlestate.Account {
@@ -239,7 +249,8 @@ func (b *Box) joinCircle(ctx context.Context, inviter *Box) error {
 	return b.Node.Join(ctx, out.Replica, boxes)
 }
 
-// DeclareLost has the keepers of the other boxes that are up declare a box gone.
+// DeclareLost removes the named box from the circle. The keepers of the other running boxes sign
+// that it is lost.
 func (c *Circle) DeclareLost(ctx context.Context, name string, replacement ident.BoxID) error {
 	up := slices.DeleteFunc(c.RunningBoxes(), func(b *Box) bool { return b.Name == name })
 	if len(up) == 0 {
@@ -271,8 +282,9 @@ func (c *Circle) DeclareLost(ctx context.Context, name string, replacement ident
 	return errors.New("too few keepers to declare the box gone")
 }
 
-// Retire takes the box out of the circle by its own signature, as package circle does: what
-// waits goes to other houses, its copies and votes move there, and then it leaves.
+// Retire removes the box from the circle with its own signature, as package circle does. The box
+// first delivers its pending writes to other houses, then waits until its replicas and votes have
+// moved there, and then leaves.
 func (b *Box) Retire(ctx context.Context) error {
 	if err := b.waitUntilDrained(ctx, false); err != nil {
 		return err
@@ -300,8 +312,8 @@ func (b *Box) Retire(ctx context.Context) error {
 	return err
 }
 
-// waitUntilDrained waits until nothing waits at the box for other houses; with all, until it has neither a
-// space nor a vote.
+// waitUntilDrained waits until the box has no pending writes for other houses. If all is true, it
+// also waits until the box holds no replica of a space and is not a voter in any shard.
 func (b *Box) waitUntilDrained(ctx context.Context, all bool) error {
 	for {
 		st, err := b.Node.Status(ctx)
@@ -326,7 +338,8 @@ func (b *Box) isVoter(sh raftnode.ShardStatus) bool {
 	return slices.ContainsFunc(sh.Members, func(m raftnode.MemberStatus) bool { return m.Voter && m.Box == b.Key.BoxID() })
 }
 
-// TakeOver has a box go on without those that are down, as its keeper says.
+// TakeOver makes the named box take over the circle without the boxes that are down. The box's
+// keeper signs the takeover.
 func (c *Circle) TakeOver(ctx context.Context, name string) error {
 	b := c.Box(name)
 	var lost []ident.BoxID
@@ -338,12 +351,14 @@ func (c *Circle) TakeOver(ctx context.Context, name string) error {
 	return b.TakeOver(ctx, lost...)
 }
 
-// TakeOver has the box go on without others, as its keeper says.
+// TakeOver makes the box take over the circle without the lost boxes. The box's keeper signs the
+// takeover.
 func (b *Box) TakeOver(ctx context.Context, lost ...ident.BoxID) error {
 	return b.Node.TakeOver(ctx, lost, b.SignTakeover(lost...))
 }
 
-// SignTakeover signs that the box goes on without others, with its keeper's key.
+// SignTakeover returns a function that signs, with the keeper's key, a takeover by this box without
+// the lost boxes.
 func (b *Box) SignTakeover(lost ...ident.BoxID) func(circlestate.View) (roster.Change, error) {
 	return func(v circlestate.View) (roster.Change, error) {
 		r := v.Roster()
@@ -357,22 +372,23 @@ func (b *Box) SignTakeover(lost ...ident.BoxID) func(circlestate.View) (roster.C
 	}
 }
 
-// Rejoin lets a box come back that the others went on without: one that was given up is
-// admitted again, and any gets its new place in the circle.
+// Rejoin brings the named box back into a circle that continued without it. A box that was removed
+// from the circle is admitted again. In either case the box receives its new replica ID in the
+// circle shard.
 func (c *Circle) Rejoin(ctx context.Context, name string) error {
 	id, boxes, err := c.Readmit(ctx, name)
 	if err != nil {
 		return err
 	}
 	err = c.Box(name).Node.Rejoin(ctx, id, boxes)
-	if errors.Is(err, raftnode.ErrNoCircle) { // its disk was lost
+	if errors.Is(err, raftnode.ErrNoCircle) { // the box has lost its disk
 		err = c.Box(name).Node.Join(ctx, id, boxes)
 	}
 	return err
 }
 
-// MergeInto lets a box that went on without the others come back to them, who went on
-// without it: it leaves its branch of the circle for theirs.
+// MergeInto brings the named box back after both it and the other boxes have taken over without
+// each other. The box abandons its branch of the circle, adopts theirs, and restarts.
 func (c *Circle) MergeInto(ctx context.Context, name string) error {
 	id, boxes, err := c.Readmit(ctx, name)
 	if err != nil {
@@ -387,7 +403,8 @@ func (c *Circle) MergeInto(ctx context.Context, name string) error {
 	return b.Start()
 }
 
-// Readmit is where the others have a box: it is admitted again if they gave it up.
+// Readmit returns the replica ID that the other boxes assign to the named box in the circle shard,
+// and the members of their circle. If they have removed the box, it is admitted again first.
 func (c *Circle) Readmit(ctx context.Context, name string) (ident.ReplicaID, []ident.BoxID, error) {
 	b := c.Box(name)
 	others := slices.DeleteFunc(c.RunningBoxes(), func(o *Box) bool { return o == b })
@@ -429,7 +446,7 @@ func (c *Circle) Readmit(ctx context.Context, name string) (ident.ReplicaID, []i
 	return out.Replica, boxes, err
 }
 
-// SpaceID is the number of the space of a name.
+// SpaceID returns the shard ID that tests use for the space with the given name.
 func SpaceID(name string) ident.ShardID {
 	id := ident.ShardID(0x1000) + ident.ShardID(len(name))<<32
 	for _, r := range name {
@@ -438,12 +455,14 @@ func SpaceID(name string) ident.ShardID {
 	return id
 }
 
-// CreateSpace makes a space of the usual number of copies that belongs to the box's keeper.
+// CreateSpace creates a space that belongs to the box's keeper and has the default number of
+// copies.
 func (b *Box) CreateSpace(ctx context.Context, name string) (ident.ShardID, error) {
 	return b.CreateSpaceWithCopies(ctx, name, 0)
 }
 
-// CreateSpaceWithCopies makes a space of a number of copies.
+// CreateSpaceWithCopies creates a space that belongs to the box's keeper and has the given number
+// of copies.
 func (b *Box) CreateSpaceWithCopies(ctx context.Context, name string, copies int) (ident.ShardID, error) {
 	id := SpaceID(name)
 	first, err := b.Node.InitialReplicas(id, b.Account, copies)

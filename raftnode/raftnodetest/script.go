@@ -18,13 +18,15 @@ import (
 	"redhen/raftnode/network/transport"
 )
 
-// RunScript runs a text script: blocks of commands, a line "----", and what they
-// must print, up to an empty line. The first block may set the circle up:
+// RunScript runs a test script. A script consists of blocks. Each block has commands, a line
+// "----", and the expected output of the commands, and ends with an empty line. The first block may
+// configure the circle:
 //
 //	circle keep=8 cut=16 latency=20ms
 //
-// With rewrite, what they print is written into the file instead of compared. It
-// must be called in a synctest bubble. The commands are those of Script.commands.
+// If rewrite is true, RunScript writes the actual output to the file instead of comparing it.
+// RunScript must be called in a synctest bubble. scriptRunner.commands lists the available
+// commands.
 func RunScript(t *testing.T, file string, cfg Config, rewrite bool) {
 	t.Helper()
 	text, err := os.ReadFile(file)
@@ -41,7 +43,7 @@ func RunScript(t *testing.T, file string, cfg Config, rewrite bool) {
 			if s.circle != nil {
 				s.circle.Logs.Dump(t, 60)
 			}
-			return // what follows builds on it
+			return // later blocks depend on this one
 		}
 		fmt.Fprintf(&out, "%s%s----\n%s\n", block.comment, block.commands, got)
 	}
@@ -52,6 +54,7 @@ func RunScript(t *testing.T, file string, cfg Config, rewrite bool) {
 	}
 }
 
+// scriptBlock is one block of a script: its comment, its commands and their expected output.
 type scriptBlock struct {
 	startLine               int
 	comment, commands, want string
@@ -81,7 +84,7 @@ func parseScript(source string) []scriptBlock {
 	return blocks
 }
 
-// scriptRunner is one run.
+// scriptRunner holds the state of one run of a script.
 type scriptRunner struct {
 	t      *testing.T
 	cfg    Config
@@ -90,16 +93,16 @@ type scriptRunner struct {
 	loads  map[string]*backgroundLoad
 }
 
-// backgroundLoad is writes that go on beside the script.
+// backgroundLoad is a series of writes that runs concurrently with the script.
 type backgroundLoad struct {
 	stop     chan struct{}
 	done     chan loadResult
-	maxFiles int // of files; zero: until it is stopped
+	maxFiles int // files to write; 0 means until stopped
 }
 
-// loadResult is what became of a load.
+// loadResult summarizes the writes of a finished backgroundLoad.
 type loadResult struct {
-	files, replicated int // written, and of them kept in two houses or more
+	files, replicated int // all files; those durable in two or more houses
 	failures          []string
 }
 
@@ -118,7 +121,7 @@ func (s *scriptRunner) runBlock(commands string) string {
 		ctx, cancel := context.WithTimeout(s.t.Context(), commandTimeout)
 		switch err := s.runCommand(ctx, parseCommandLine(text)); {
 		case errors.Is(err, raftnode.ErrPartitioned):
-			s.printLine("%v", raftnode.ErrPartitioned) // the rest may differ from run to run
+			s.printLine("%v", raftnode.ErrPartitioned) // the rest of the error may differ between runs
 		case err != nil:
 			s.printLine("error: %v", err)
 		}
@@ -131,7 +134,8 @@ func (s *scriptRunner) printLine(format string, args ...any) {
 	fmt.Fprintf(&s.out, format+"\n", args...)
 }
 
-// commandLine is one command: its words, and those of the form key=value.
+// commandLine is one parsed command. Its key=value arguments are in opts, and all other words are
+// in words.
 type commandLine struct {
 	words []string
 	opts  map[string]string
@@ -149,7 +153,7 @@ func parseCommandLine(text string) commandLine {
 	return l
 }
 
-// arg returns the i-th word after the command, "" when there is none.
+// arg returns argument i, counting from 0 after the command name, or "" if there is none.
 func (l commandLine) arg(i int) string {
 	if i+1 < len(l.words) {
 		return l.words[i+1]
@@ -157,6 +161,7 @@ func (l commandLine) arg(i int) string {
 	return ""
 }
 
+// intOption returns the value of an option as an integer, or 0 if it is missing or malformed.
 func (l commandLine) intOption(key string) int {
 	n, _ := strconv.Atoi(l.opts[key])
 	return n
@@ -175,6 +180,8 @@ func (s *scriptRunner) runCommand(ctx context.Context, l commandLine) error {
 	return command(ctx, l)
 }
 
+// createCircle creates the circle before the first command runs. If that command is "circle", its
+// options configure the circle.
 func (s *scriptRunner) createCircle(l commandLine) error {
 	if l.words[0] == "circle" {
 		s.cfg.RetainedLogEntries, s.cfg.CompactionThreshold = uint64(l.intOption("keep")), uint64(l.intOption("cut"))
@@ -199,23 +206,23 @@ func (s *scriptRunner) commands() map[string]func(context.Context, commandLine) 
 		"remove":    s.cmdRemove,      // BOX SPACE PATH
 		"list":      s.cmdList,        // BOX SPACE [PATH]
 		"removed":   s.cmdListTrash,   // BOX SPACE
-		"partition": s.cmdPartition,   // BOX… [/ BOX…]: these, those, and the others
-		"cut":       s.cmdCutLink,     // FROM TO: one direction
+		"partition": s.cmdPartition,   // BOX… [/ BOX…]: unlisted boxes form one more group
+		"cut":       s.cmdCutLink,     // FROM TO: cuts one direction only
 		"heal":      s.cmdHealNetwork,
 		"crash":     s.cmdCrash,             // BOX… or "all"
 		"restart":   s.cmdRestart,           // BOX… or "all"
 		"stop":      s.cmdStop,              // BOX…
 		"burn":      s.cmdDestroyBox,        // BOX
 		"gone":      s.cmdDeclareLost,       // BOX [replacement=BOX]
-		"takeover":  s.cmdTakeover,          // BOX: it goes on without those that are down
-		"home":      s.cmdRejoin,            // BOX: it comes back to those that went on without it
-		"give-way":  s.cmdMergeInto,         // BOX: it leaves its branch for that of those who went on without it
-		"replace":   s.cmdReplaceBox,        // OLD NEW house=HOUSE: add-box and gone
-		"compact":   s.cmdWaitForCompaction, // BOX SPACE: waits until the log there is cut
+		"takeover":  s.cmdTakeover,          // BOX: takes over without the boxes that are down
+		"home":      s.cmdRejoin,            // BOX: rejoins the boxes that continued without it
+		"give-way":  s.cmdMergeInto,         // BOX: abandons its branch and joins the other boxes' branch
+		"replace":   s.cmdReplaceBox,        // OLD NEW house=HOUSE: add-box followed by gone
+		"compact":   s.cmdWaitForCompaction, // BOX SPACE: waits until the box has compacted the log
 		"snapshot":  s.cmdReportSnapshot,
-		"load":      s.cmdStartLoad, // NAME BOX SPACE every=DURATION [count=FILES]: files put until load-end, or so many
+		"load":      s.cmdStartLoad, // NAME BOX SPACE every=DURATION [count=FILES]: writes files in the background
 		"load-end":  s.cmdEndLoad,   // NAME [anywhere]
-		"wait":      s.cmdWait,      // see waits
+		"wait":      s.cmdWait,      // DURATION or CONDITION…: see cmdWait
 		"status":    s.cmdStatus,    // BOX
 	}
 }
@@ -238,7 +245,7 @@ func (s *scriptRunner) cmdCreateSpace(ctx context.Context, l commandLine) error 
 	return err
 }
 
-// boxAndSpace returns the box and the space that a command is about.
+// boxAndSpace returns the box and the space that the first two arguments of a command name.
 func (s *scriptRunner) boxAndSpace(l commandLine) (*Box, ident.ShardID) {
 	b := s.circle.Box(l.arg(0))
 	if b.Node == nil {
@@ -250,7 +257,7 @@ func (s *scriptRunner) boxAndSpace(l commandLine) (*Box, ident.ShardID) {
 	return b, SpaceID(l.arg(1))
 }
 
-// printWriteResult prints what became of a write.
+// printWriteResult prints the result of a write.
 func (s *scriptRunner) printWriteResult(out catalog.Outcome, copies int, err error) error {
 	switch {
 	case errors.Is(err, raftnode.ErrNotEnoughHouses):
@@ -285,7 +292,7 @@ func (s *scriptRunner) cmdPut(ctx context.Context, l commandLine) error {
 	return s.printWriteResult(b.Node.Space(space).Write(ctx, b.Account, op, l.intOption("insist")))
 }
 
-// PatternBytes returns n bytes that are the same at every call.
+// PatternBytes returns n bytes of deterministic test data.
 func PatternBytes(n int) []byte {
 	b := make([]byte, n)
 	for i := range b {

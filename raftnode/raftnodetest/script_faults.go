@@ -15,7 +15,7 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// namedBoxes returns the boxes that a command names.
+// namedBoxes returns the boxes that a command lists by name, or every box for "all".
 func (s *scriptRunner) namedBoxes(l commandLine) []*Box {
 	if l.arg(0) == "all" {
 		return s.circle.AllBoxes()
@@ -89,7 +89,7 @@ func (s *scriptRunner) cmdDeclareLost(ctx context.Context, l commandLine) error 
 	return s.circle.DeclareLost(ctx, l.arg(0), replacement)
 }
 
-// cmdTakeover has a box go on without those that are down.
+// cmdTakeover makes a box take over the circle without the boxes that are down.
 func (s *scriptRunner) cmdTakeover(ctx context.Context, l commandLine) error {
 	return s.circle.TakeOver(ctx, l.arg(0))
 }
@@ -110,6 +110,7 @@ func (s *scriptRunner) cmdReplaceBox(ctx context.Context, l commandLine) error {
 	return s.circle.DeclareLost(ctx, l.arg(0), d.Key.BoxID())
 }
 
+// cmdWaitForCompaction waits until the box has compacted the raft log of the space.
 func (s *scriptRunner) cmdWaitForCompaction(ctx context.Context, l commandLine) error {
 	b, space := s.boxAndSpace(l)
 	return s.waitUntil(ctx, l, func() (bool, error) {
@@ -118,7 +119,8 @@ func (s *scriptRunner) cmdWaitForCompaction(ctx context.Context, l commandLine) 
 	})
 }
 
-// cmdReportSnapshot tells whether the state of a space was sent as a whole since the start.
+// cmdReportSnapshot prints whether any box has sent a snapshot of the space since the script
+// started.
 func (s *scriptRunner) cmdReportSnapshot(_ context.Context, l commandLine) error {
 	sent := 0
 	for _, logLine := range s.circle.Logs.Find("", "sending snapshot") {
@@ -134,7 +136,8 @@ func (s *scriptRunner) cmdReportSnapshot(_ context.Context, l commandLine) error
 	return nil
 }
 
-// cmdStartLoad puts small files one after the other until load-end, or so many.
+// cmdStartLoad starts writing small files one after another in the background. It continues until
+// the load-end command or, if count is given, until that many files are written.
 func (s *scriptRunner) cmdStartLoad(ctx context.Context, l commandLine) error {
 	name, b, space := l.arg(0), s.circle.Box(l.arg(1)), SpaceID(l.arg(2))
 	interval, err := time.ParseDuration(l.opts["every"])
@@ -143,7 +146,7 @@ func (s *scriptRunner) cmdStartLoad(ctx context.Context, l commandLine) error {
 	}
 	ld := &backgroundLoad{stop: make(chan struct{}), done: make(chan loadResult, 1), maxFiles: l.intOption("count")}
 	s.loads[name] = ld
-	go func() { // ends with load-end
+	go func() { // the load-end command waits for this goroutine
 		var w loadResult
 		for ld.maxFiles == 0 || w.files < ld.maxFiles {
 			select {
@@ -167,9 +170,12 @@ func (s *scriptRunner) cmdStartLoad(ctx context.Context, l commandLine) error {
 	return nil
 }
 
-// cmdEndLoad ends a load, or waits until it has written what it was to. In how many houses
-// its files were kept is not said of one that some of the houses may miss for seconds:
-// an election by raft's timers takes four to eight, and now and then twice that.
+// cmdEndLoad stops a background load or, if the load has a file count, waits until it has written
+// all files. It prints the result.
+//
+// With the argument "anywhere", the output omits how many houses stored the files. Scripts use this
+// when some houses may miss the load for several seconds: an election by raft's timers takes four
+// to eight seconds, and occasionally twice as long.
 func (s *scriptRunner) cmdEndLoad(_ context.Context, l commandLine) error {
 	ld := s.loads[l.arg(0)]
 	if ld.maxFiles == 0 {
@@ -189,7 +195,7 @@ func (s *scriptRunner) cmdEndLoad(_ context.Context, l commandLine) error {
 	return nil
 }
 
-// waitUntil waits for a condition in simulated time.
+// waitUntil polls a condition in simulated time until it holds or ctx is done.
 func (s *scriptRunner) waitUntil(ctx context.Context, l commandLine, ok func() (bool, error)) error {
 	for {
 		good, err := ok()
@@ -204,10 +210,10 @@ func (s *scriptRunner) waitUntil(ctx context.Context, l commandLine, ok func() (
 	}
 }
 
-// cmdWait waits for a time, or until all is as it says.
+// cmdWait sleeps for a duration, or waits until the named condition holds.
 func (s *scriptRunner) cmdWait(ctx context.Context, l commandLine) error {
 	if d, err := time.ParseDuration(l.arg(0)); err == nil {
-		time.Sleep(d) // simulated
+		time.Sleep(d) // simulated time
 		return nil
 	}
 	space := SpaceID(l.arg(1))
@@ -215,28 +221,29 @@ func (s *scriptRunner) cmdWait(ctx context.Context, l commandLine) error {
 		space = ident.CircleShard
 	}
 	checks := map[string]func() (bool, error){
-		// SPACE BOX…: exactly these vote
+		// SPACE BOX…: exactly these boxes are voters.
 		"voters": func() (bool, error) { return s.circle.HasVoters(ctx, space, l.words[3:]...) },
-		// SPACE BOX…: exactly these hold a replica
+		// SPACE BOX…: exactly these boxes hold a replica.
 		"replicas": func() (bool, error) { return s.circle.HasHolders(ctx, space, l.words[3:]...) },
-		// SPACE: every replica is up to date and whole
+		// SPACE: every replica has all entries and all chunks.
 		"complete": func() (bool, error) { return s.circle.AllReplicasComplete(ctx, space) },
-		// SPACE: the states of all replicas are equal
+		// SPACE: all replicas have the same state.
 		"same": func() (bool, error) { return s.circle.StatesEqual(space) },
-		// SPACE: no box has an unsettled write
+		// SPACE: no box has an unresolved write.
 		"settled": func() (bool, error) { return s.circle.AllWritesResolved(ctx, space) },
-		// SPACE: it sleeps at every box
+		// SPACE: every replica of the space is asleep.
 		"asleep": func() (bool, error) { return s.circle.AllReplicasAsleep(ctx, space) },
-		// SPACE BOX: the box leads it
+		// SPACE BOX: the box is the leader.
 		"leads": func() (bool, error) { return s.circle.IsLeader(ctx, space, l.arg(2)) },
-		// BOX: no branch waits there to come home
+		// BOX: the box has no branch that is waiting to be merged back.
 		"branches": func() (bool, error) {
 			left, err := filepath.Glob(filepath.Join(s.circle.Box(l.arg(1)).dir, statedir.ShardsDir, "*"+statedir.SuffixBranch))
 			return len(left) == 0, err
 		},
-		// SPACE BOX…: one of them leads it, and all of them know; the others may think what they like
+		// SPACE BOX…: one of these boxes is the leader, and all of them know it. Other boxes are
+		// ignored.
 		"led": func() (bool, error) { return s.circle.AgreeOnLeader(ctx, space, l.words[3:]...) },
-		// SPACE BOX: the box knows that it is apart
+		// SPACE BOX: the box knows that it is partitioned.
 		"apart": func() (bool, error) { return s.circle.IsPartitioned(ctx, space, l.arg(2)) },
 	}
 	check := checks[l.arg(0)]
@@ -246,7 +253,7 @@ func (s *scriptRunner) cmdWait(ctx context.Context, l commandLine) error {
 	return s.waitUntil(ctx, l, check)
 }
 
-// cmdStatus prints what a box says of itself and of its spaces.
+// cmdStatus prints which peers the box considers offline, and the status of each of its shards.
 func (s *scriptRunner) cmdStatus(ctx context.Context, l commandLine) error {
 	b := s.circle.Box(l.arg(0))
 	st, err := b.Node.Status(ctx)
@@ -269,7 +276,8 @@ func (s *scriptRunner) cmdStatus(ctx context.Context, l commandLine) error {
 	return nil
 }
 
-// FormatShardStatus is a shard's status in one line that does not depend on who leads.
+// FormatShardStatus formats a shard's status as one line. The line does not depend on which box is
+// the leader.
 func (c *Circle) FormatShardStatus(sh raftnode.ShardStatus) string {
 	var voters, learners []string
 	for _, m := range sh.Members {

@@ -9,8 +9,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// DeclareStolen has the keepers of all other running boxes declare a box stolen. They all sign in the
-// same instant, each at their own box.
+// DeclareStolen has the keepers of all other running boxes declare the named box stolen. They all
+// sign concurrently, each at their own box.
 func (c *Circle) DeclareStolen(ctx context.Context, name string) error {
 	var wg sync.WaitGroup
 	up := c.RunningBoxes()

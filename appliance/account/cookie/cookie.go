@@ -1,8 +1,15 @@
-// Package cookie keeps the cookies of the circle's pages from its sites. A site has a sub-name of the circle's
-// public name, so browsers let it set cookies for the pages, and send the pages' cookies with what it asks of them.
+// Package cookie protects the cookies of the web UI from the websites that a circle hosts. A hosted
+// site is served from a subdomain of the circle's public name. Browsers therefore let the site set
+// cookies for the web UI, and they attach the cookies of the web UI to the requests that the site
+// makes to it.
 //
-// On https each cookie therefore has a name that begins with __Host-, which browsers take from that very host
-// alone (RFC 6265bis §4.1.3.2). The pages know the plain names only: Set and Door translate.
+// For that reason, every cookie sent over HTTPS has a name that starts with __Host-. Browsers
+// accept such a cookie only from the host itself (RFC 6265bis §4.1.3.2). The handlers of the web UI
+// know only the plain names, without the prefix. [Set] and [Filter] translate between the two
+// forms.
+//
+// The format level of a circle identifies the data formats that all its boxes can read. Boxes at
+// level 1 know only the plain names.
 package cookie
 
 import (
@@ -12,13 +19,15 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// Plain names.
+// The plain cookie names, without the __Host- prefix.
 const (
-	// SessionName has the token of whoever is logged in.
+	// SessionName is the cookie that holds the session token of the logged-in user.
 	SessionName = "redhen_session"
-	// Mark, and an account, has what tells that they were logged in here.
+	// KnownBrowserPrefix followed by an account ID names the cookie that proves that the user has
+	// logged in with this browser before.
 	KnownBrowserPrefix = "redhen_known_"
-	// SortOrderName is how somebody likes lists, Zone the browser's time zone.
+	// SortOrderName is the cookie that holds the user's preferred sort order for listings.
+	// TimeZoneName is the cookie that holds the browser's time zone.
 	SortOrderName = "redhen_order"
 	TimeZoneName  = "redhen_zone"
 )
@@ -26,18 +35,21 @@ const (
 const (
 	hostPrefix      = "__Host-"
 	hostSessionName = hostPrefix + "redhen"
-	// pairedSuffix ends the value of a hostSessionName that counts only beside the same Session: a box of level 1 logs
-	// somebody out by removing that alone.
+	// pairedSuffix ends the value of a hostSessionName cookie that is valid only together with a
+	// plain session cookie that has the same token. The pairing is needed because a box at format
+	// level 1 logs a user out by removing only the plain cookie.
 	pairedSuffix = "."
 )
 
-// isProtectedName reports whether a plain name is one that has another on https.
+// isProtectedName reports whether a plain cookie name is one of those that get the __Host- prefix
+// over HTTPS.
 func isProtectedName(name string) bool {
 	return name == SessionName || name == i18n.LanguageCookie || name == SortOrderName || name == TimeZoneName || strings.HasPrefix(name, KnownBrowserPrefix)
 }
 
-// Set has a browser keep a cookie of a plain name, or remove it. On https that is one that no site can set, and
-// while a box of level 1 may be in the circle also the plain one, which is all that it knows.
+// Set tells the browser to store or remove the cookie c, which has a plain name. Over HTTPS it uses
+// the __Host- name, which no hosted site can set. While the circle may still contain a box at
+// format level 1, it also sets the plain name, because such a box knows no other.
 func Set(w http.ResponseWriter, r *http.Request, c http.Cookie) {
 	c.HttpOnly, c.SameSite, c.Secure = true, http.SameSiteLaxMode, r.TLS != nil
 	alsoPlain := r.Context().Value(strictModeKey{}) == nil
@@ -49,6 +61,8 @@ func Set(w http.ResponseWriter, r *http.Request, c http.Cookie) {
 	}
 }
 
+// setHostPrefixed sets c under its __Host- name. If alsoPlain is true, the plain name is in use as
+// well, and a session token gets pairedSuffix.
 func setHostPrefixed(w http.ResponseWriter, c http.Cookie, alsoPlain bool) {
 	c.HttpOnly, c.SameSite, c.Secure, c.Path = true, http.SameSiteLaxMode, true, "/"
 	if c.Name != SessionName {
@@ -59,8 +73,9 @@ func setHostPrefixed(w http.ResponseWriter, c http.Cookie, alsoPlain bool) {
 	http.SetCookie(w, &c)
 }
 
-// IsCrossOrigin reports whether a browser says that a page of another origin has caused a request, other than by
-// leading its visitor here. SameSite does not keep cookies from those that come from a sub-name.
+// IsCrossOrigin reports whether the browser says that a page of another origin caused the request,
+// other than by a top-level GET navigation. The SameSite attribute does not withhold cookies from
+// such requests if they come from a subdomain.
 func IsCrossOrigin(r *http.Request) bool {
 	fetchSite := r.Header.Get("Sec-Fetch-Site")
 	if fetchSite != "same-site" && fetchSite != "cross-site" {
@@ -69,13 +84,16 @@ func IsCrossOrigin(r *http.Request) bool {
 	return r.Method != http.MethodGet || r.Header.Get("Sec-Fetch-Dest") != "document"
 }
 
-// SessionToken returns that of the session which a request shows. With two it is nobody's: one was planted.
+// SessionToken returns the session token of a request. It returns false if there is none or the
+// request is cross-origin. A request with two session cookies belongs to no user, because one of
+// the cookies was injected.
 func SessionToken(r *http.Request) (string, bool) {
 	token := singleCookieValue(r, SessionName)
 	return token, token != "" && !IsCrossOrigin(r)
 }
 
-// singleCookieValue returns the value of the one cookie of a name; empty for none, and for several.
+// singleCookieValue returns the value of the cookie with the given name. It returns "" if the
+// request has no such cookie or more than one.
 func singleCookieValue(r *http.Request, name string) string {
 	if all := r.CookiesNamed(name); len(all) == 1 {
 		return all[0].Value

@@ -11,7 +11,8 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// serveThroughFilter sends cookies through a door at a level, at which the token "old" alone crosses.
+// serveThroughFilter sends a request with the given cookies through a Filter at the given format
+// level, and returns the response. The only plain token that the filter trusts is "old".
 func serveThroughFilter(level uint64, url, cookies string, handler http.HandlerFunc, header ...string) *http.Response {
 	filter := cookie.Filter{
 		IsOwnHost: func(host string) bool { return host == "hens.example" }, CircleLevel: func() uint64 { return level }, TrustsPlainToken: func(t string) bool { return t == "old" },
@@ -25,6 +26,7 @@ func serveThroughFilter(level uint64, url, cookies string, handler http.HandlerF
 	return w.Result()
 }
 
+// formatSetCookies formats the cookies that a response sets as name=value pairs.
 func formatSetCookies(res *http.Response) string {
 	var pairs []string
 	for _, c := range res.Cookies() {

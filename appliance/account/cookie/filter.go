@@ -10,33 +10,41 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// StrictLevel is the level of formats from which on there can be sites, and plain names count no more on https.
+// StrictLevel is the first format level at which a circle can host sites. From this level on, plain
+// cookie names are not trusted over HTTPS.
 const StrictLevel = 2
 
-// MaxHeaderBytes is what a server for https has to take, in bytes: with less, a site could shut its visitors out of the
-// pages by filling their browsers with cookies. Those keep 180 of 4 KiB.
+// MaxHeaderBytes is the size of request headers, in bytes, that an HTTPS server must accept. With a
+// lower limit, a hosted site could lock its visitors out of the web UI by filling their browsers
+// with cookies. Browsers store 180 cookies of 4 KiB each.
 const MaxHeaderBytes = 1 << 20
 
 const (
-	oversizedCookieBytes  = 512      // bytes of a cookie, more than any of ours has
-	cleanupThresholdBytes = 16 << 10 // bytes of all, from which on fat ones are removed
-	maxRemovalBytes       = 24 << 10 // bytes of their names in one answer
+	oversizedCookieBytes  = 512      // bytes; larger than any cookie of the web UI
+	cleanupThresholdBytes = 16 << 10 // total cookie bytes at which oversized cookies are removed
+	maxRemovalBytes       = 24 << 10 // bytes of removal headers in one response
 	secondsPerYear        = 365 * 24 * 60 * 60
 )
 
+// strictModeKey is the context key that marks a request to a circle that has reached StrictLevel.
 type strictModeKey struct{}
 
-// Filter stands before all that reads cookies at the circle's own host names. All fields are needed.
+// Filter is HTTP middleware that translates __Host- cookies to their plain names and drops cookies
+// that a hosted site may have injected. It must precede every handler that reads cookies on the
+// circle's own host names. All fields are required.
 type Filter struct {
-	// IsOwnHost reports whether the Host of a request is one of those.
+	// IsOwnHost reports whether the Host header of a request is one of the circle's own host names.
 	IsOwnHost func(hostport string) bool
-	// CircleLevel is that of the circle.
+	// CircleLevel returns the current format level of the circle.
 	CircleLevel func() uint64
-	// TrustsPlainToken reports whether a token under the plain name cannot have been planted, although the circle is at Level.
+	// TrustsPlainToken reports whether a session token under the plain cookie name cannot have been
+	// injected, and may be accepted although the circle has reached StrictLevel.
 	TrustsPlainToken func(token string) bool
 }
 
-// Middleware gives next the cookies that count under their plain names, and no others of those names.
+// Middleware returns a handler that passes the trusted cookies to next under their plain names, and
+// drops all other cookies with those names. It changes only HTTPS requests to the circle's own host
+// names.
 func (d Filter) Middleware(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.TLS != nil && d.IsOwnHost(r.Host) {
@@ -46,6 +54,9 @@ func (d Filter) Middleware(next http.Handler) http.Handler {
 	})
 }
 
+// rewriteRequest returns a copy of r that has only the trusted cookies, under their plain names.
+// For a GET request it also adds the response headers that migrate the session and remove unwanted
+// cookies.
 func (d Filter) rewriteRequest(w http.ResponseWriter, r *http.Request) *http.Request {
 	ctx, strict := r.Context(), d.CircleLevel() >= StrictLevel
 	if strict {
@@ -62,7 +73,7 @@ func (d Filter) rewriteRequest(w http.ResponseWriter, r *http.Request) *http.Req
 		pairs = append(pairs, SessionName+"="+token)
 	}
 	filtered.Header.Set("Cookie", strings.Join(pairs, "; "))
-	if r.Method == http.MethodGet && !strings.HasPrefix(r.URL.Path, "/static/") { // which anybody may keep
+	if r.Method == http.MethodGet && !strings.HasPrefix(r.URL.Path, "/static/") { // anyone may cache static files
 		if needsMigration {
 			migrateToHostPrefix(w, r, token, strict)
 		}
@@ -72,7 +83,9 @@ func (d Filter) rewriteRequest(w http.ResponseWriter, r *http.Request) *http.Req
 	return filtered
 }
 
-// trustedSessionToken returns the token that counts. Across says that it has yet to get the name that it needs now.
+// trustedSessionToken returns the session token to trust, or "" if there is none. The result
+// needsMigration reports that the token has yet to be stored under the cookie name that the current
+// format level requires.
 func (d Filter) trustedSessionToken(r *http.Request, strict bool) (token string, needsMigration bool) {
 	plain := singleCookieValue(r, SessionName)
 	token, isPaired := strings.CutSuffix(singleCookieValue(r, hostSessionName), pairedSuffix)
@@ -87,7 +100,10 @@ func (d Filter) trustedSessionToken(r *http.Request, strict bool) (token string,
 	return "", false
 }
 
-// nonSessionCookies returns all cookies but the session as pairs, ours first. Marks are signed and open nothing, so plain ones always count.
+// nonSessionCookies returns the cookies other than the session cookie as name=value pairs, with the
+// protected __Host- cookies first. Protected cookies that have a plain name are included only if
+// trustPlain is true. Known-browser cookies are the exception: they are signed and grant no access,
+// so their plain form is always accepted.
 func nonSessionCookies(r *http.Request, trustPlain bool) (pairs []string) {
 	var rest []string
 	for _, c := range r.Cookies() {
@@ -102,7 +118,8 @@ func nonSessionCookies(r *http.Request, trustPlain bool) (pairs []string) {
 	return append(pairs, rest...)
 }
 
-// migrateToHostPrefix gives a session, and the language beside it, their names for https.
+// migrateToHostPrefix stores the session token and the accompanying language cookie under their
+// __Host- names.
 func migrateToHostPrefix(w http.ResponseWriter, r *http.Request, token string, strict bool) {
 	setHostPrefixed(w, http.Cookie{Name: SessionName, Value: token, MaxAge: account.Session{}.MaxAge()}, !strict)
 	if strict {
@@ -113,13 +130,14 @@ func migrateToHostPrefix(w http.ResponseWriter, r *http.Request, token string, s
 	}
 }
 
-// removeOversizedCookies removes fat cookies that were set for the circle's name and all below it: each request would carry them.
+// removeOversizedCookies tells the browser to remove oversized cookies that were set for the
+// circle's domain and all its subdomains. Otherwise every request would carry them.
 func removeOversizedCookies(w http.ResponseWriter, r *http.Request) {
 	if len(strings.Join(r.Header["Cookie"], "")) < cleanupThresholdBytes {
 		return
 	}
 	host, _, _ := strings.Cut(r.Host, ":")
-	_, parentDomain, _ := strings.Cut(host, ".") // at the name of a house
+	_, parentDomain, _ := strings.Cut(host, ".") // the circle's domain, if host is the name of a house
 	budget := maxRemovalBytes
 	for _, c := range r.Cookies() {
 		if len(c.Name)+len(c.Value) < oversizedCookieBytes || strings.HasPrefix(c.Name, hostPrefix) {

@@ -6,15 +6,17 @@ import (
 	"strings"
 )
 
-// removeInjectedCookies is for browsers that take a "__Host-" cookie from a sub-name, as those on libsoup 3.2 do. Two sessions show
-// that a site has planted one. All of ours that were set for a domain are removed, and the next request has the person's own.
+// removeInjectedCookies protects browsers that wrongly accept a "__Host-" cookie from a subdomain,
+// as those based on libsoup 3.2 do. Two session cookies in one request show that a hosted site has
+// injected one. In that case the function tells the browser to remove all cookies of the web UI
+// that were set with a Domain attribute, so that the next request carries only the user's own.
 func removeInjectedCookies(w http.ResponseWriter, r *http.Request) {
 	if len(r.CookiesNamed(hostSessionName)) < 2 {
 		return
 	}
 	host, _, _ := strings.Cut(r.Host, ":")
-	_, parentDomain, _ := strings.Cut(host, ".") // at the name of a house
-	names := []string{""}                        // a cookie without a name is sent as its value, which may look like one of ours
+	_, parentDomain, _ := strings.Cut(host, ".") // the circle's domain, if host is the name of a house
+	names := []string{""}                        // a nameless cookie is sent as its value, which can imitate one of ours
 	for _, c := range r.Cookies() {
 		if strings.HasPrefix(c.Name, hostSessionName) && !slices.Contains(names, c.Name) {
 			names = append(names, c.Name)
@@ -36,7 +38,8 @@ func removeInjectedCookies(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// matchingCookiePaths returns all paths of cookies that are sent for one (RFC 6265 §5.1.4), the shortest first.
+// matchingCookiePaths returns every cookie path that matches the given request path (RFC 6265
+// §5.1.4), shortest first.
 func matchingCookiePaths(path string) (list []string) {
 	for end := 1; end <= len(path); end++ {
 		if end == len(path) || path[end] == '/' || path[end-1] == '/' {

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// Rule: where a browser shows two sessions, what a sub-name can have set is removed, and the host's own is not.
+// TestRemoveInjectedCookies_KeepsHostCookie checks that, when a browser sends two session cookies,
+// the response removes those that a subdomain could have set and leaves the host's own.
 func TestRemoveInjectedCookies_KeepsHostCookie(t *testing.T) {
 	for sent, want := range map[string][]string{
 		"__Host-redhen=own":                        nil,

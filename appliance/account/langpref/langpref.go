@@ -1,6 +1,7 @@
-// Package langpref knows in which language each person wants to be spoken to. Whoever chose one
-// has it at every house and on every phone: the choice lies with their files, as a property
-// of the top folder, which boxes of all releases keep and no program for files is shown.
+// Package langpref stores each user's preferred language. A preference applies at every house and
+// on every device, because it is stored with the user's files, as a property of the root folder of
+// their space (their file tree). Boxes of all releases preserve that property, and file clients
+// never see it.
 package langpref
 
 import (
@@ -16,38 +17,40 @@ import (
 
 const (
 	languageProperty = "redhen:language"
-	cacheTTL         = time.Minute            // a choice that was made elsewhere may be so late
-	readTimeout      = 300 * time.Millisecond // a page does not wait longer for a house far away
-	maxCachedUsers   = 1000                   // people who are remembered
+	cacheTTL         = time.Minute            // a change made on another box may take this long to show
+	readTimeout      = 300 * time.Millisecond // the longest that a page waits for a remote house
+	maxCachedUsers   = 1000
 )
 
-// SpaceProvider finds the files of people; the doors have the same.
+// SpaceProvider looks up the spaces of a user. The frontends use the same methods.
 type SpaceProvider interface {
 	SpaceNames(ctx context.Context, account ident.AccountID) ([]string, error)
 	Space(ctx context.Context, account ident.AccountID, name string) (*space.FS, error)
 }
 
-// Store are the choices. They may be used from many goroutines.
+// Store reads, caches and sets the language preferences of users. It is safe for concurrent use.
 type Store struct {
 	spaces SpaceProvider
 	now    func() time.Time
 
-	mu    sync.Mutex // guards known
+	mu    sync.Mutex // guards cache
 	cache map[ident.AccountID]cachedPreference
 }
 
 type cachedPreference struct {
-	lang      string // empty: none was made
+	lang      string // empty if the user has no preference
 	fetchedAt time.Time
 }
 
-// New returns the choices of the people who own spaces; now is the clock.
+// New returns a Store for the users who own the given spaces. The function now returns the current
+// time.
 func New(spaces SpaceProvider, now func() time.Time) *Store {
 	return &Store{spaces: spaces, now: now, cache: map[ident.AccountID]cachedPreference{}}
 }
 
-// Preferred returns the language that a person chose, nil when they chose none, or nobody can say
-// so quickly. It looks once a minute.
+// Preferred returns the translator for the language that a user chose. It returns nil if the user
+// has no preference, or if the preference is not cached and cannot be read within readTimeout. It
+// reads each user's preference at most once a minute.
 func (t *Store) Preferred(ctx context.Context, user ident.AccountID) *i18n.Translator {
 	if user == "" {
 		return nil
@@ -66,8 +69,9 @@ func (t *Store) Preferred(ctx context.Context, user ident.AccountID) *i18n.Trans
 	return i18n.ForLanguage(c.lang)
 }
 
-// ForRequest returns the language in which a person is answered: the one that they chose, else the
-// one that their browser or program likes best. A nil t knows of no choices.
+// ForRequest returns the translator for the response to a user's request. It uses the user's stored
+// preference if there is one, and otherwise the language that the browser or client prefers. A nil
+// Store has no stored preferences.
 func (t *Store) ForRequest(r *http.Request, user ident.AccountID) *i18n.Translator {
 	if t != nil {
 		if chosen := t.Preferred(r.Context(), user); chosen != nil {
@@ -91,7 +95,7 @@ func (t *Store) readPreference(ctx context.Context, user ident.AccountID) (strin
 	return string(root.Props[languageProperty]), err
 }
 
-// rootFolder returns a person's first space, which is their own, and its top folder.
+// rootFolder returns a user's first space, which is their own, and its root folder.
 func (t *Store) rootFolder(ctx context.Context, user ident.AccountID) (*space.FS, space.Info, error) {
 	names, err := t.spaces.SpaceNames(ctx, user)
 	if err != nil {
@@ -108,7 +112,8 @@ func (t *Store) rootFolder(ctx context.Context, user ident.AccountID) (*space.FS
 	return fs, root, err
 }
 
-// SetPreferred has a person be spoken to in a language; nil leaves it to their browser again.
+// SetPreferred stores a user's preferred language. A nil translator clears the preference, so that
+// the browser's setting applies again.
 func (t *Store) SetPreferred(ctx context.Context, user ident.AccountID, translator *i18n.Translator) error {
 	fs, _, err := t.rootFolder(ctx, user)
 	if err != nil {

@@ -15,11 +15,11 @@ import (
 
 const adaAccountID = ident.AccountID("00000000000000aa")
 
-// fakeSpaceProvider is the space of one person, and counts who asks for it.
+// fakeSpaceProvider is a SpaceProvider that has the space of one user and counts the lookups.
 type fakeSpaceProvider struct {
 	fs          *space.FS
 	lookupCount int
-	lookupErr   error // no house with it is in reach
+	lookupErr   error // set to simulate that no house with the space is reachable
 }
 
 func (o *fakeSpaceProvider) SpaceNames(context.Context, ident.AccountID) ([]string, error) {
@@ -31,8 +31,9 @@ func (o *fakeSpaceProvider) Space(context.Context, ident.AccountID, string) (*sp
 	return o.fs, o.lookupErr
 }
 
-// TestStore_SetsAndCachesPreference: it stands beside what else the folder has, costs one look a minute, and stays
-// when the houses that know it are away.
+// TestStore_SetsAndCachesPreference checks that a preference leaves the other properties of the
+// folder intact, is read once a minute, and stays in effect while the houses that store it are
+// offline.
 func TestStore_SetsAndCachesPreference(t *testing.T) {
 	ctx, now := t.Context(), time.Now()
 	files := &fakeSpaceProvider{fs: space.New(space.Config{Store: spacetest.New(t), Account: adaAccountID})}

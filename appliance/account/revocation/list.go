@@ -10,23 +10,24 @@ import (
 	"redhen/provision/ident"
 )
 
-// MaxTokenLifetime is how long a token of a session holds at most.
+// MaxTokenLifetime is the longest time for which a session token is valid.
 const MaxTokenLifetime = 30 * 24 * time.Hour
 
 const (
-	encodedEntrySize = 8 + 4 + 8 + 4 // the fields, big-endian, and their CRC-32
-	maxEntries       = 2500          // fit into one value of the directory
-	allSessions      = 0             // as a session: all tokens of the account that were issued before
+	encodedEntrySize = 8 + 4 + 8 + 4 // the fields in big-endian order, then their CRC-32
+	maxEntries       = 2500          // as many as fit into one value of the circle state
+	allSessions      = 0             // session ID that matches all earlier tokens of an account
 )
 
-// logoutEntry is one log-out.
+// logoutEntry records one logout.
 type logoutEntry struct {
 	sessionKey
-	unixMillis int64 // Unix milliseconds
+	unixMillis int64 // Unix time in milliseconds
 }
 
+// sessionKey identifies one session of an account, or all of them if the session ID is allSessions.
 type sessionKey struct {
-	accountHash uint64 // a hash of its ID
+	accountHash uint64 // a hash of the account ID
 	sessionID   uint32
 }
 
@@ -35,21 +36,23 @@ func newLogoutEntry(account ident.AccountID, session uint32, at time.Time) logou
 	return logoutEntry{sessionKey{binary.BigEndian.Uint64(sum[:]), session}, at.UnixMilli()}
 }
 
-// logoutList is the log-outs at one box, the oldest first. None goes because of its age, so no
-// clock that is wrong brings a session back.
+// logoutList holds the logouts of one box, oldest first. Entries never expire by age, so that a
+// wrong clock cannot make a revoked session valid again.
 type logoutList []logoutEntry
 
-// revokes reports whether the list ends a token that was issued at token.at.
+// revokes reports whether the list revokes a token. The token is given as an entry whose time is
+// the time of issue.
 func (l logoutList) revokes(token logoutEntry) bool {
 	return slices.ContainsFunc(l, func(e logoutEntry) bool {
-		if e.sessionKey == (sessionKey{token.accountHash, allSessions}) { // not all before: a box may think that it is 1970
+		if e.sessionKey == (sessionKey{token.accountHash, allSessions}) { // not every earlier token: a box's clock may say 1970
 			return token.unixMillis <= e.unixMillis && e.unixMillis-token.unixMillis <= MaxTokenLifetime.Milliseconds()
 		}
 		return e.sessionKey == token.sessionKey
 	})
 }
 
-// merge returns a new list of both.
+// merge returns a new list with the entries of both lists. An entry that is in both keeps the later
+// time. The result is compacted to at most maxEntries.
 func (l logoutList) merge(newer logoutList) (all logoutList) {
 	index := map[sessionKey]int{}
 	for _, e := range slices.Concat(l, newer) {
@@ -66,8 +69,10 @@ func (l logoutList) merge(newer logoutList) (all logoutList) {
 	return all
 }
 
-// compact makes room: the two oldest entries of the account that has most become one that
-// ends all its tokens up to then. Those are long over, unless it logs out all day.
+// compact shortens the list by merging the two oldest entries of the account that has the most. The
+// merged entry revokes all tokens that the account was issued up to that time. Those tokens expired
+// long ago, unless the account logs out constantly. If no account has two entries, the oldest entry
+// is dropped.
 func (l logoutList) compact() logoutList {
 	counts, topAccount := map[uint64]int{}, l[0].accountHash
 	for _, e := range l {
@@ -100,7 +105,8 @@ func (l logoutList) encode() (b []byte) {
 	return b
 }
 
-// decodeLogoutList returns the entries that are whole.
+// decodeLogoutList parses an encoded list. It skips entries that are truncated or fail their
+// checksum.
 func decodeLogoutList(b []byte) logoutList {
 	l := make(logoutList, 0, len(b)/encodedEntrySize)
 	for ; len(b) >= encodedEntrySize; b = b[encodedEntrySize:] {

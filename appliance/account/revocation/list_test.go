@@ -43,7 +43,8 @@ func FuzzABadByteCostsOneEntry(f *testing.F) {
 	})
 }
 
-// Rule: who has a cookie that was logged out cannot have all boxes write with it.
+// TestRevoke_IsIdempotent checks that logging out of a revoked session again does not change the
+// list. Otherwise anyone with a logged-out cookie could make all boxes write to disk.
 func TestRevoke_IsIdempotent(t *testing.T) {
 	b := Open(Config{})
 	b.Revoke(t.Context(), "ada", 1, time.Unix(5, 0))

@@ -1,10 +1,14 @@
-// Package revocation remembers the sessions that people ended, for all boxes.
+// Package revocation records the sessions that users have logged out of, and shares that record
+// among all boxes.
 //
-// A box notes a log-out in a file of its own, so that it holds there at once and needs
-// nobody. It keeps the same list in the directory, as the value logout/BOX, as soon as the circle
-// can decide; every box looks into the lists of all. Each of the two copies heals the other, also
-// after a takeover. That needs nothing of level 2: a box of level 1 carries the values, and
-// heeds them once it is updated.
+// A box writes each logout to a local file, so the logout takes effect on that box at once and
+// needs no other box. As soon as the circle can commit changes, the box also stores the same list
+// in the replicated circle state, as the value logout/BOX. Every box checks the lists of all boxes.
+// The file and the value each repair the other, even after a takeover (the restart of a circle that
+// has lost most of its houses).
+//
+// None of this requires format level 2. A box at level 1 replicates the values, and enforces them
+// once its software is updated.
 package revocation
 
 import (
@@ -24,41 +28,42 @@ import (
 )
 
 const (
-	listNamePrefix = "logout" // the names of the lists in the directory
+	listNamePrefix = "logout" // prefix of the lists' names in the circle state
 
-	logoutSyncTimeout     = 2 * time.Second // for the circle, at a log-out
+	logoutSyncTimeout     = 2 * time.Second // how long a logout waits for the circle to commit it
 	backgroundSyncTimeout = 10 * time.Second
 	syncRetryDelay        = time.Second
 )
 
-// Node is what a Book needs of the box's node; *raftnode.Node is one.
+// Node is the part of the box's Raft node that a Store uses. [raftnode.Node] implements it.
 type Node interface {
 	ViewCircleState(fn func(circlestate.View) error) error
 	ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
 	CircleChanged() <-chan struct{}
 }
 
-// Config is what a Book stands on. The zero value gives one in memory, for this box alone.
+// Config configures a Store. The zero value gives an in-memory store that applies only to this box.
 type Config struct {
 	Box    ident.BoxID
 	Node   Node
 	File   string
-	Logger *slog.Logger // nil: none
+	Logger *slog.Logger // nil disables logging
 }
 
-// Store has the log-outs. It is safe for concurrent use.
+// Store records logouts and checks session tokens against them. It is safe for concurrent use.
 type Store struct {
 	cfg           Config
 	syncRequested chan struct{}
 
-	writeMu     sync.Mutex // held while own is changed and written; guards written
-	fileContent []byte     // what the file has
+	writeMu     sync.Mutex // serializes changing and saving local; guards fileContent
+	fileContent []byte     // what the file currently contains
 
-	mu    sync.Mutex // guards own, which is replaced and never changed
+	mu    sync.Mutex // guards local, which is replaced but never modified in place
 	local logoutList
 }
 
-// Open reads what can be read of the file.
+// Open returns a Store with the intact entries of the configured file. It logs a warning if the
+// file is corrupt.
 func Open(cfg Config) *Store {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -76,8 +81,8 @@ func Open(cfg Config) *Store {
 	return b
 }
 
-// IsRevoked reports whether a session was ended at any box, as far as this one knows; issued is
-// the time of the token that is shown.
+// IsRevoked reports whether a session was logged out on any box, as far as this box knows. The
+// argument issued is the time at which the presented token was issued.
 func (b *Store) IsRevoked(v circlestate.View, account ident.AccountID, session uint32, issued time.Time) bool {
 	token := newLogoutEntry(account, session, issued)
 	return b.localList().revokes(token) || slices.ContainsFunc(v.SealedNames(listNamePrefix), func(name string) bool {
@@ -86,8 +91,8 @@ func (b *Store) IsRevoked(v circlestate.View, account ident.AccountID, session u
 	})
 }
 
-// Revoke ends a session, whose number is not zero, at this box. It reports whether the circle
-// knows it, too; if not, Run sees to that.
+// Revoke logs a session out on this box. The session ID must not be zero. The result reports
+// whether the logout also reached the circle state. If it did not, Run keeps trying.
 func (b *Store) Revoke(ctx context.Context, account ident.AccountID, session uint32, now time.Time) (replicated bool) {
 	revoked := newLogoutEntry(account, session, now)
 	b.updateLocalList(func(local logoutList) logoutList {
@@ -111,7 +116,8 @@ func (b *Store) Revoke(ctx context.Context, account ident.AccountID, session uin
 	return false
 }
 
-// Run keeps the file and the directory alike until ctx ends; it returns nil. It needs a Node.
+// Run keeps the file and the circle state in sync until ctx is done, and then returns nil. It
+// requires Config.Node.
 func (b *Store) Run(ctx context.Context) error {
 	for {
 		changed := b.cfg.Node.CircleChanged()
@@ -132,7 +138,7 @@ func (b *Store) Run(ctx context.Context) error {
 	}
 }
 
-// syncWithCircle gives each of the two copies what only the other has.
+// syncWithCircle merges the local list with this box's list in the circle state, and updates both.
 func (b *Store) syncWithCircle(ctx context.Context) error {
 	name := listNamePrefix + "/" + string(b.cfg.Box)
 	for {
@@ -148,7 +154,8 @@ func (b *Store) syncWithCircle(ctx context.Context) error {
 		if bytes.Equal(merged, stored.Value) {
 			return nil
 		}
-		// Only: the directory here may be behind, as on an old card.
+		// The write is conditional, because the local copy of the circle state may be stale, for
+		// example on a disk that has reverted to older data.
 		out, err := b.cfg.Node.ProposeCommand(ctx, circlestate.Command{PutSealed: &circlestate.PutSealed{Name: name, Value: merged, Conditional: true, IfVersion: stored.Version}})
 		if err != nil || out.Code == circlestate.Done {
 			return err
@@ -171,8 +178,8 @@ func (b *Store) localList() logoutList {
 	return b.local
 }
 
-// updateLocalList replaces the list of this box, and returns it encoded. It holds in memory also when
-// the disk takes nothing.
+// updateLocalList replaces the list of this box with the result of fn, saves it, and returns its
+// encoding. The change takes effect in memory even if the file cannot be written.
 func (b *Store) updateLocalList(fn func(local logoutList) logoutList) []byte {
 	b.writeMu.Lock()
 	defer b.writeMu.Unlock()

@@ -5,12 +5,13 @@ import (
 	"time"
 )
 
-// tokenBucket is so many tries at once, of which one comes back every so often.
+// tokenBucket is a rate limiter that allows a burst of capacity attempts and regains one token
+// every refillInterval.
 type tokenBucket struct {
 	capacity       int
 	refillInterval time.Duration
 
-	refillTime time.Duration // until all were back, counted from last
+	refillTime time.Duration // time from lastTaken until the bucket is full again
 	lastTaken  time.Time
 }
 
@@ -26,14 +27,16 @@ func (r *tokenBucket) timeUntilToken(now time.Time) time.Duration {
 	return max(0, r.timeUntilFull(now)-time.Duration(r.capacity-1)*r.refillInterval)
 }
 
-// bucketSet has the rations of those at home, or of those outside; see secret.ration for whom each is.
+// bucketSet holds the token buckets for callers on the home network, or those for callers on the
+// internet. The method secretState.pickBucket defines which callers may use each bucket.
 type bucketSet struct{ anyCaller, fewFailures, cleanHousehold, cleanSubnet, cleanProvider tokenBucket }
 
-// secretState is what is counted of one secret.
+// secretState is the throttling state of one secret.
 type secretState struct {
 	homeBuckets, internetBuckets        bucketSet
-	knownAddrBucket, knownBrowserBucket tokenBucket // that are known
-	// Invariant: each entry took from a ration within a day, which bounds their number.
+	knownAddrBucket, knownBrowserBucket tokenBucket // for callers that have proved that they know the secret
+	// failures counts the failed attempts by caller and by network. Invariant: every entry has
+	// taken a token from a bucket within the last day, which bounds the number of entries.
 	failures map[sourceKey]failureCount
 }
 
@@ -43,8 +46,8 @@ func newSecretState() *secretState {
 	return &secretState{homeBuckets: initial, internetBuckets: initial, knownAddrBucket: hourly(20), knownBrowserBucket: hourly(20), failures: map[sourceKey]failureCount{}}
 }
 
-// pickBucket returns the first one that is open to a caller and not used up, or how long it
-// takes until there is one.
+// pickBucket returns the first bucket that the caller may use and that has a token. If there is
+// none, it returns nil and the time until there is one.
 func (s *secretState) pickBucket(c caller, now time.Time) (*tokenBucket, time.Duration) {
 	buckets, networks := &s.internetBuckets, c.networkKeys()
 	if c.onHomeNetwork {
@@ -74,7 +77,8 @@ func (s *secretState) pickBucket(c caller, now time.Time) (*tokenBucket, time.Du
 	return nil, soonest
 }
 
-// recordFailure counts a try for its caller, and for the networks that it is in.
+// recordFailure counts a failed attempt for the caller and for the networks that contain it. It
+// also removes expired counts.
 func (s *secretState) recordFailure(c caller, now time.Time) {
 	maps.DeleteFunc(s.failures, func(_ sourceKey, n failureCount) bool { return n.countAt(now) == 0 })
 	networks := c.networkKeys()

@@ -5,46 +5,52 @@ import (
 	"time"
 )
 
-// How one caller is slowed.
+// The backoff policy for a single caller. The caller gets some failed attempts without delay. After
+// those, the delay doubles from initialBackoff up to maxBackoff. The count is reset once
+// failureExpiry has passed without a failure.
 const (
 	freeAttemptsPerSecret = 5
-	freeAttemptsPerSource = 20 // a house behind one address
+	freeAttemptsPerSource = 20 // a whole household may share one address
 	initialBackoff        = time.Second
 	maxBackoff            = 15 * time.Minute
 	failureExpiry         = 24 * time.Hour
 )
 
-// caller is who tries.
+// caller is an attempt together with what the throttler knows about its origin.
 type caller struct {
 	Attempt
 	onHomeNetwork bool
-	isKnown       bool // it knew the secret before
+	isKnown       bool // the caller has proved before that it knows the secret
 }
 
-// prefixLengths is the size of a network, in bits of IPv4 and of IPv6.
+// prefixLengths is the size of a network, as a prefix length in bits for IPv4 and for IPv6.
 type prefixLengths struct{ v4, v6 int }
 
-// sourceKey is what wrong tries are counted by: a network, or a browser.
+// sourceKey is the key under which failed attempts are counted. It identifies a network or a
+// browser.
 type sourceKey struct {
 	prefixLen       prefixLengths
 	network         netip.Prefix
-	isRemotePrivate bool // a private network of another house, which may have the numbers of ours
+	isRemotePrivate bool // another house's private network, whose addresses may match ours
 	browserID       string
 }
 
+// networkKey returns the key for the network of the given size that contains the attempt's address.
 func (t Attempt) networkKey(w prefixLengths) sourceKey {
 	from, bits := t.ClientAddr.Unmap().WithZone(""), w.v6
 	if from.Is4() {
 		bits = w.v4
 	}
-	network, _ := from.Prefix(bits) // the zero Prefix for the zero Addr
+	network, _ := from.Prefix(bits) // yields the zero Prefix for the zero Addr
 	return sourceKey{prefixLen: w, network: network, isRemotePrivate: t.Forwarded && (from.IsPrivate() || !from.IsGlobalUnicast())}
 }
 
-// addressKey is a whole IPv4 address, or the /64 in which a machine may take any of IPv6.
+// addressKey returns the key for the attempt's full IPv4 address, or for its IPv6 /64, within which
+// a machine can choose any address.
 func (t Attempt) addressKey() sourceKey { return t.networkKey(prefixLengths{32, 64}) }
 
-// ownKey is the caller alone. At home all machines share a /64, and a guest is one of them.
+// ownKey returns the key that identifies this caller alone. On the home network it uses the full
+// address, because all machines there share one /64, including those of guests.
 func (c caller) ownKey() sourceKey {
 	switch {
 	case c.KnownBrowserID != "":
@@ -55,7 +61,8 @@ func (c caller) ownKey() sourceKey {
 	return c.addressKey()
 }
 
-// networkKeys are the caller's house (at home: its machine), its street and its provider.
+// networkKeys returns the keys of three networks that contain the caller, from narrowest to widest:
+// its household (on the home network, only its machine), its subnet, and its internet provider.
 func (c caller) networkKeys() [3]sourceKey {
 	household := c.networkKey(prefixLengths{32, 56})
 	if c.onHomeNetwork {
@@ -64,13 +71,13 @@ func (c caller) networkKeys() [3]sourceKey {
 	return [3]sourceKey{household, c.networkKey(prefixLengths{24, 48}), c.networkKey(prefixLengths{16, 32})}
 }
 
-// failureCount is the wrong tries of a place.
+// failureCount counts the failed attempts of one source and records the time of the last.
 type failureCount struct {
 	failures    int
 	lastFailure time.Time
 }
 
-// countAt returns how many are not forgiven.
+// countAt returns the number of failures at the given time. It is zero once they have expired.
 func (c failureCount) countAt(now time.Time) int {
 	if now.Sub(c.lastFailure).Abs() > failureExpiry {
 		return 0
@@ -82,7 +89,8 @@ func (c failureCount) incremented(now time.Time) failureCount {
 	return failureCount{c.countAt(now) + 1, now}
 }
 
-// backoff is how long the next try waits, when so many are free.
+// backoff returns how long the next attempt must wait, given the number of attempts that are
+// allowed without delay.
 func (c failureCount) backoff(now time.Time, free int) time.Duration {
 	over := c.countAt(now) - free
 	if over < 0 {
@@ -91,7 +99,8 @@ func (c failureCount) backoff(now time.Time, free int) time.Duration {
 	return max(0, min(maxBackoff, initialBackoff<<min(over, 20))-now.Sub(c.lastFailure).Abs())
 }
 
-// decrementFailures counts one less; last is when the one before it was.
+// decrementFailures removes one failure from the count of key. The argument last is the time of the
+// failure before the removed one.
 func decrementFailures(counts map[sourceKey]failureCount, key sourceKey, last time.Time) {
 	if n := counts[key].failures; n > 1 {
 		counts[key] = failureCount{n - 1, last}

@@ -15,17 +15,18 @@ import (
 
 const (
 	maxKnownAddrs     = 1024
-	knownAddrHashSize = 16 // bytes of the hash of a secret's name and an address
+	knownAddrHashSize = 16 // bytes in the hash of a secret's name and an address
 )
 
-// knownAddrSet are the addresses at which somebody knew a secret. Their file is hashes in a row, and
-// needs no checksum: one that is damaged is nobody's, and the others hold.
+// knownAddrSet records the addresses from which each secret was entered correctly. Its file is a
+// plain sequence of hashes. The file needs no checksum, because a corrupt hash matches no address
+// and does not affect the others.
 type knownAddrSet struct {
 	file string
 	log  *slog.Logger
 
-	mu     sync.Mutex // guards list, and is held while the file is written
-	hashes []string   // the one used last at the end
+	mu     sync.Mutex // guards hashes; held while the file is written
+	hashes []string   // the most recently used is last
 }
 
 func loadKnownAddrs(file string, log *slog.Logger) *knownAddrSet {
@@ -55,7 +56,8 @@ func (k *knownAddrSet) contains(t Attempt) bool {
 	return slices.Contains(k.hashes, t.knownAddrHash())
 }
 
-// add writes the file only for an address that is new.
+// add records the attempt's address as the most recently used one, and evicts the least recently
+// used if the set is full. It writes the file only if the address is new.
 func (k *knownAddrSet) add(t Attempt) {
 	if !t.ClientAddr.IsValid() {
 		return

@@ -1,18 +1,21 @@
-// Package throttle slows down the guessing of passwords and codes, so that it is the guesser
-// who waits, and not the person whose secret it is.
+// Package throttle limits the rate at which passwords and codes can be guessed. It is designed to
+// delay the attacker and not the user who owns the secret.
 //
-// A caller (an IPv4 address, an IPv6 /64, or a browser that was logged in before) has 5 tries
-// at a secret and, unless it knew that secret before, 20 at all secrets. Then it waits a second,
-// two, and so on up to 15 minutes. A quiet day forgives all.
+// A caller is an IPv4 address, an IPv6 /64, or a browser that has logged in before. A caller gets 5
+// attempts at one secret without delay. Unless it has proved before that it knows that secret, it
+// is also limited to 20 attempts at all secrets together. After that it must wait one second, then
+// two, and so on up to 15 minutes. A day without failures resets the count.
 //
-// Against many addresses each try also takes from a ration of the secret. Most rations are kept
-// for callers and networks that have hardly been wrong, so a guesser cannot use them up
-// with the addresses of one provider; and home has its own.
+// To resist attackers with many addresses, each attempt also takes a token from one of the secret's
+// token buckets. Most buckets are reserved for callers and networks with few or no failures, so an
+// attacker cannot drain them with the addresses of one provider. The home network has its own
+// buckets.
 //
-// The bound, for one secret at one box since its start: all the internet has 120 wrong tries at
-// once and 192 a day; the network at home as many; known addresses and known browsers 20 and 24
-// more each. Who guesses from dozens of providers at once can have a person wait who comes from
-// outside with a new address and a new browser: nothing tells those two apart.
+// The resulting limits apply to one secret on one box, since the box started. The whole internet
+// gets a burst of 120 wrong guesses and 192 more per day. The home network gets the same. Known
+// addresses and known browsers each get a further burst of 20 and 24 per day. An attacker who
+// guesses from dozens of providers at once can delay a user who connects from the internet with a
+// new address and a new browser, because nothing distinguishes the two.
 package throttle
 
 import (
@@ -24,49 +27,54 @@ import (
 	"redhen/provision/p2p/lan"
 )
 
-// What a Guard remembers at most. To wash these out wins no try at a secret that exists.
+// Limits on the number of entries that a Throttler stores. An attacker who forces entries out gains
+// no attempt at a secret that exists.
 const (
 	maxDecoys  = 256
 	maxSources = 4096
 )
 
-// Attempt is one try at a secret.
+// Attempt describes one attempt to guess a secret.
 type Attempt struct {
-	// SecretName names what is guessed at, such as an account.
+	// SecretName identifies what is being guessed, such as the password of an account.
 	SecretName string
-	// IsDecoy says that there is no such secret. It is counted alike, so that waits do not tell.
+	// IsDecoy is true if no such secret exists. The attempt is counted like any other, so that
+	// delays do not reveal which secrets exist.
 	IsDecoy bool
-	// ClientAddr is zero for a program on this machine.
+	// ClientAddr is the address of the client. It is the zero value for a client on this machine.
 	ClientAddr netip.Addr
-	// Forwarded says that it came through the door of another box or a relay: whatever its
-	// address, it is not at home here.
+	// Forwarded is true if the request came through the listener of another box or through a relay.
+	// Such a request is never treated as coming from the home network, whatever its address.
 	Forwarded bool
-	// KnownBrowserID names a browser that has proved that it knew the secret once; may be empty.
+	// KnownBrowserID identifies a browser that has proved before that it knows the secret. It may
+	// be empty.
 	KnownBrowserID string
 }
 
-// Config is what a Guard needs; all of it may be zero.
+// Config configures a Throttler. All fields are optional.
 type Config struct {
-	// KnownAddrsFile keeps the addresses that knew a secret; empty: they are forgotten at the end.
+	// KnownAddrsFile is the file that stores the addresses from which a secret was entered
+	// correctly. If it is empty, the addresses are held only in memory.
 	KnownAddrsFile string
-	Now            func() time.Time // nil: time.Now
-	Logger         *slog.Logger     // nil: none
+	Now            func() time.Time // nil means time.Now
+	Logger         *slog.Logger     // nil disables logging
 }
 
-// Throttler counts tries before they are looked at. It is safe for concurrent use.
+// Throttler counts attempts before they are verified, and decides how long a caller must wait. It
+// is safe for concurrent use.
 type Throttler struct {
 	cfg        Config
 	knownAddrs *knownAddrSet
 
-	mu               sync.Mutex // guards what follows
+	mu               sync.Mutex // guards the fields below
 	secrets          map[string]*secretState
 	decoys           map[string]*secretState
-	failuresBySource map[sourceKey]failureCount // at all secrets
+	failuresBySource map[sourceKey]failureCount // summed over all secrets
 	netInterfaces    lan.Interfaces
-	interfacesReadAt time.Time // at the cards
+	interfacesReadAt time.Time
 }
 
-// New returns a Guard.
+// New returns a Throttler and loads the known addresses from the configured file.
 func New(cfg Config) *Throttler {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
@@ -80,7 +88,8 @@ func New(cfg Config) *Throttler {
 	}
 }
 
-// RequiredDelay returns how long a try has to wait, zero for not at all. It counts nothing.
+// RequiredDelay returns how long an attempt would have to wait, or zero if it is allowed at once.
+// It does not count the attempt.
 func (g *Throttler) RequiredDelay(t Attempt) time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -88,17 +97,19 @@ func (g *Throttler) RequiredDelay(t Attempt) time.Duration {
 	return wait
 }
 
-// PendingAttempt is a try that is being looked at. It counts as wrong unless Right or Undo is called.
+// PendingAttempt is an attempt that was admitted and is being verified. It counts as a failure
+// unless MarkCorrect or Undo is called.
 type PendingAttempt struct {
 	throttler *Throttler
 	state     *secretState
 	caller    caller
 	bucket    *tokenBucket
-	// The caller's counts before it.
+	// The caller's failure counts before this attempt: at this secret, and at all secrets.
 	prevSecretFailures, prevTotalFailures failureCount
 }
 
-// Begin counts a try; or it returns nil and how long to wait, and counts nothing.
+// Begin admits an attempt and counts it. If the caller must wait, Begin counts nothing and returns
+// nil and the delay.
 func (g *Throttler) Begin(t Attempt) (*PendingAttempt, time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -115,16 +126,17 @@ func (g *Throttler) Begin(t Attempt) (*PendingAttempt, time.Duration) {
 	}
 	putBounded(g.failuresBySource, maxSources, c.ownKey(), pending.prevTotalFailures.incremented(now))
 	if s.failures[c.ownKey()].failures == freeAttemptsPerSecret || g.failuresBySource[c.ownKey()].failures == freeAttemptsPerSource {
-		// Not the secret's name: people type passwords into the wrong field.
+		// Do not log the name of the secret, because users type passwords into the wrong field.
 		g.cfg.Logger.Warn("guessing is slowed", "address", t.ClientAddr.String())
 	}
 	return pending, 0
 }
 
-// IsUntrusted reports whether the try is from outside, by a caller that never knew the secret.
+// IsUntrusted reports whether the attempt comes from outside the home network, from a caller that
+// has never proved that it knows the secret.
 func (t *PendingAttempt) IsUntrusted() bool { return !t.caller.onHomeNetwork && !t.caller.isKnown }
 
-// Undo takes back a try that was not looked at in the end.
+// Undo removes the attempt from all counts. Call it if the guess was not verified after all.
 func (t *PendingAttempt) Undo() {
 	t.throttler.mu.Lock()
 	defer t.throttler.mu.Unlock()
@@ -137,8 +149,9 @@ func (t *PendingAttempt) Undo() {
 	}
 }
 
-// MarkCorrect takes back a try that was right, and forgives its caller at this secret. Those at
-// others stay counted: it may have an account of its own and guess at others'.
+// MarkCorrect removes a correct attempt from all counts, clears the caller's failures at this
+// secret, and records its address as known. The caller's failures at other secrets stay counted,
+// because an attacker may log in to their own account while guessing at others.
 func (t *PendingAttempt) MarkCorrect() {
 	t.Undo()
 	t.throttler.mu.Lock()
@@ -147,7 +160,8 @@ func (t *PendingAttempt) MarkCorrect() {
 	t.throttler.knownAddrs.add(t.caller.Attempt)
 }
 
-// checkLimits returns the ration that a try may take from, or how long it waits. mu is held.
+// checkLimits returns the bucket from which an attempt may take a token, and how long the attempt
+// must wait. g.mu must be held.
 func (g *Throttler) checkLimits(s *secretState, c caller, now time.Time) (*tokenBucket, time.Duration) {
 	r, wait := s.pickBucket(c, now)
 	wait = max(wait, s.failures[c.ownKey()].backoff(now, freeAttemptsPerSecret))
@@ -157,7 +171,8 @@ func (g *Throttler) checkLimits(s *secretState, c caller, now time.Time) (*token
 	return r, wait
 }
 
-// stateFor returns what is counted of a secret; a decoy is kept only by Begin. mu is held.
+// stateFor returns the throttling state of the attempt's secret. New state for a decoy is not
+// stored here, only by Begin. g.mu must be held.
 func (g *Throttler) stateFor(t Attempt) *secretState {
 	if t.IsDecoy {
 		if s := g.decoys[t.SecretName]; s != nil {
@@ -171,7 +186,8 @@ func (g *Throttler) stateFor(t Attempt) *secretState {
 	return g.secrets[t.SecretName]
 }
 
-// classifyCaller finds out who tries. mu is held.
+// classifyCaller determines whether an attempt comes from the home network and whether its caller
+// is known. g.mu must be held.
 func (g *Throttler) classifyCaller(t Attempt) caller {
 	if now := g.cfg.Now(); now.Sub(g.interfacesReadAt).Abs() > time.Minute {
 		g.netInterfaces, g.interfacesReadAt = lan.CurrentInterfaces(), now
@@ -184,7 +200,8 @@ func (g *Throttler) classifyCaller(t Attempt) caller {
 	}
 }
 
-// putBounded drops any other entry when the map is full.
+// putBounded sets m[key] to value. If m then has more than limit entries, it deletes arbitrary
+// other entries.
 func putBounded[K comparable, V any](m map[K]V, limit int, key K, value V) {
 	m[key] = value
 	for other := range m {

@@ -8,6 +8,7 @@ import (
 	"time"
 )
 
+// fakeClockThrottler is a Throttler whose clock the test controls.
 type fakeClockThrottler struct {
 	*Throttler
 	now time.Time
@@ -24,9 +25,12 @@ func attemptFrom(format string, args ...any) Attempt {
 	return Attempt{SecretName: "anna", ClientAddr: netip.MustParseAddr(fmt.Sprintf(format, args...))}
 }
 
+// distributedAttempt returns the ith of a series of attempts that each come from a different /16
+// network.
 func distributedAttempt(i int) Attempt { return attemptFrom("%d.%d.7.7", 11+i>>8%80, i&255) }
 
-// makeWrongGuesses makes n wrong tries, and returns how many were looked at.
+// makeWrongGuesses makes n wrong attempts, advancing the clock by interval before each. It returns
+// how many were admitted.
 func (c *fakeClockThrottler) makeWrongGuesses(n int, interval time.Duration, attempt func(int) Attempt) (admitted int) {
 	for i := range n {
 		c.now = c.now.Add(interval)
@@ -107,7 +111,8 @@ func TestThrottler_BackoffGrowsAndExpires(t *testing.T) {
 	}
 }
 
-// Whoever has an account cannot use it to guess faster at others'.
+// TestThrottler_OwnLoginsGrantNoExtraGuesses checks that an attacker cannot guess faster at other
+// accounts by logging in to their own.
 func TestThrottler_OwnLoginsGrantNoExtraGuesses(t *testing.T) {
 	g := newFakeClockThrottler("")
 	n := g.makeWrongGuesses(200, 0, func(i int) Attempt {

@@ -29,20 +29,21 @@ const (
 	keyPurposeLabel  = "redhen vault key"
 )
 
-// boxKeyPair is the key of this box to which secrets are wrapped; derived from the box's
-// own, so that there is nothing more to keep.
+// boxKeyPair is the HPKE key pair of this box. The circle secret is wrapped for its public key. The
+// pair is derived from the box's identity key, so there is no additional key to store.
 type boxKeyPair struct {
 	identityKey ident.Key
 	privateKey  hpke.PrivateKey
 }
 
-// signedPublicKey is how a box tells its key.
+// signedPublicKey is the record in which a box publishes its HPKE public key, signed with its
+// identity key.
 type signedPublicKey struct {
 	PublicKey []byte `cbor:"1,keyasint"`
 	Signature []byte `cbor:"2,keyasint"`
 }
 
-// keyRing is one secret of the circle, wrapped for each box that may open it.
+// keyRing holds one circle secret, wrapped separately for each box that may use it.
 type keyRing struct {
 	WrappedSecrets map[ident.BoxID][]byte `cbor:"1,keyasint"`
 }
@@ -64,7 +65,8 @@ func (k *boxKeyPair) encodeSignedPublicKey() []byte {
 	return wire.MustMarshal(signedPublicKey{pub, k.identityKey.Sign(keyPurposeLabel, pub)})
 }
 
-// parseSignedPublicKey returns the key that a box has told, if the box itself signed it.
+// parseSignedPublicKey parses the public key that a box has published. It returns an error unless
+// that box signed the key.
 func parseSignedPublicKey(id ident.BoxID, raw []byte) (hpke.PublicKey, error) {
 	var p signedPublicKey
 	if err := wire.Unmarshal(raw, &p); err != nil {
@@ -76,6 +78,8 @@ func parseSignedPublicKey(id ident.BoxID, raw []byte) (hpke.PublicKey, error) {
 	return hpke.DHKEM(ecdh.X25519()).NewPublicKey(p.PublicKey)
 }
 
+// hpkeInfo returns the HPKE info string, which binds a wrapped secret to its ring number and its
+// recipient.
 func hpkeInfo(ringNumber uint64, recipient ident.BoxID) []byte {
 	return fmt.Appendf(nil, "redhen circle secret %d for %s", ringNumber, recipient)
 }
@@ -92,24 +96,29 @@ func (k *boxKeyPair) unwrapSecret(n uint64, raw []byte) (secret [32]byte, err er
 	return [32]byte(b), nil
 }
 
-// keyRingState is what the directory says of secrets and boxes.
+// keyRingState is what the circle state records about the key rings and the public keys of the
+// boxes.
 type keyRingState struct {
 	newestNumber    uint64
-	olderNumbers    []uint64 // there are some while the secret is being changed
+	olderNumbers    []uint64 // not empty only during a rotation
 	newestRing      keyRing
-	ringVersion     uint64 // of ring
+	ringVersion     uint64 // ringVersion of newestRing in the circle state
 	publicKeys      map[ident.BoxID]hpke.PublicKey
-	ownKeyPublished bool // this box's key is told
+	ownKeyPublished bool // this box has published its current key
 }
 
 func ringName(n uint64) string         { return ringNamePrefix + "/" + strconv.FormatUint(n, 10) }
 func boxKeyName(id ident.BoxID) string { return boxKeyNamePrefix + "/" + string(id) }
+
+// mayReceiveSecret reports whether box b is an active member of the circle and not a gift that has
+// yet to be received.
 func mayReceiveSecret(r *roster.State, b ident.BoxID) bool {
 	box, _ := r.Box(b)
 	return r.IsActive(b) && !box.Gift
 }
 
-// readRingState reads what there is of rings, and the keys of those who may open them.
+// readRingState reads the key rings from the circle state, and the public keys of the boxes that
+// may receive the secret.
 func (v *Vault) readRingState() (s keyRingState, err error) {
 	s.publicKeys = map[ident.BoxID]hpke.PublicKey{}
 	self := v.cfg.Key.BoxID()
@@ -150,7 +159,8 @@ func (v *Vault) readRingState() (s keyRingState, err error) {
 	return s, err
 }
 
-// ringSecret opens a ring.
+// ringSecret returns the circle secret of key ring n. It returns ErrLocked if the secret is not
+// wrapped for this box.
 func (v *Vault) ringSecret(n uint64) (secret [32]byte, err error) {
 	sealed, err := v.readRecord(ringName(n))
 	if err != nil {
@@ -175,7 +185,8 @@ func (v *Vault) ringSecret(n uint64) (secret [32]byte, err error) {
 	return secret, err
 }
 
-// ensureNewestSecret opens the newest ring, and makes the first one.
+// ensureNewestSecret returns the number and the secret of the newest key ring. It creates the first
+// ring if there is none.
 func (v *Vault) ensureNewestSecret(ctx context.Context) (n uint64, secret [32]byte, err error) {
 	s, err := v.readRingState()
 	if err != nil {
@@ -193,7 +204,8 @@ func (v *Vault) ensureNewestSecret(ctx context.Context) (n uint64, secret [32]by
 	return s.newestNumber, secret, err
 }
 
-// createRing makes a ring for the boxes of now.
+// createRing creates key ring n with a new random secret, wrapped for all current boxes that have
+// published a key.
 func (v *Vault) createRing(ctx context.Context, n uint64) error {
 	if err := v.publishKey(ctx); err != nil {
 		return err
@@ -213,7 +225,8 @@ func (v *Vault) createRing(ctx context.Context, n uint64) error {
 	return v.propose(ctx, circlestate.Command{PutSealed: &circlestate.PutSealed{Name: ringName(n), Value: wire.MustMarshal(r), Conditional: true}})
 }
 
-// publishKey publishes this box's key when the circle does not know it.
+// publishKey publishes this box's public key, unless the circle state already has it or the box may
+// not receive the secret.
 func (v *Vault) publishKey(ctx context.Context) error {
 	s, err := v.readRingState()
 	if err != nil || s.ownKeyPublished {
@@ -230,8 +243,8 @@ func (v *Vault) publishKey(ctx context.Context) error {
 	return v.propose(ctx, circlestate.Command{PutSealed: &circlestate.PutSealed{Name: boxKeyName(v.cfg.Key.BoxID()), Value: v.keyPair.encodeSignedPublicKey()}})
 }
 
-// distributeSecret wraps the newest secret for boxes that have no place in its ring, and takes
-// those out that left.
+// distributeSecret wraps the newest secret for the boxes that are missing from its key ring, and
+// removes the boxes that have left the circle.
 func (v *Vault) distributeSecret(ctx context.Context) error {
 	s, err := v.readRingState()
 	if err != nil || s.newestNumber == 0 {
@@ -251,7 +264,7 @@ func (v *Vault) distributeSecret(ctx context.Context) error {
 		}
 		secret, err := v.ringSecret(s.newestNumber)
 		if errors.Is(err, ErrLocked) {
-			return nil // somebody else's to do
+			return nil // a box that has the secret must do this
 		}
 		if err != nil {
 			return err
@@ -268,19 +281,20 @@ func (v *Vault) distributeSecret(ctx context.Context) error {
 		Name: ringName(s.newestNumber), Value: wire.MustMarshal(next), Conditional: true, IfVersion: s.ringVersion,
 	}})
 	if errors.Is(err, ErrRejected) {
-		return nil // another box was faster; there is news
+		return nil // another box was first, and its change wakes Run again
 	}
 	return err
 }
 
-// isInUse reports whether anybody has sealed anything: a circle that never did has no rings, and
-// its boxes tell no keys.
+// isInUse reports whether any value was ever stored in the vault. Until then the circle has no key
+// rings, and its boxes publish no keys.
 func (v *Vault) isInUse() bool {
 	s, err := v.readRingState()
 	return err == nil && s.newestNumber > 0
 }
 
-// Run tells this box's key, hands the secret on to others and finishes its change, until ctx ends.
+// Run maintains the key rings until ctx is done. It publishes this box's public key, shares the
+// secret with other boxes, and completes unfinished rotations.
 func (v *Vault) Run(ctx context.Context) error {
 	for {
 		changed := v.CircleChanged()
@@ -293,10 +307,10 @@ func (v *Vault) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-changed:
-		case <-time.After(time.Minute): // after an error
+		case <-time.After(time.Minute): // retry in case of an error
 			continue
 		}
-		select { // not all at once
+		select { // jitter, so that the boxes do not all act at once
 		case <-ctx.Done():
 			return nil
 		case <-time.After(200*time.Millisecond + rand.N(800*time.Millisecond)):

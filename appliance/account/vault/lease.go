@@ -16,8 +16,8 @@ const (
 	leaseNamePrefix   = "lease/"
 )
 
-// Lease is a lock that the circle gave to this box. It is kept by renewal until it is
-// given back; the box dies, and it ends by itself two minutes later.
+// Lease is a circle-wide lock that this box holds. It is renewed in the background until it is
+// released. If the box dies, the lease expires two minutes later.
 type Lease struct {
 	vault        *Vault
 	name         string
@@ -26,8 +26,9 @@ type Lease struct {
 	renewalGroup sync.WaitGroup
 }
 
-// AcquireLease waits until nobody holds the lease, and takes it. One that is not renewed any more
-// it gives back for its holder, by whose clock it may have years left.
+// AcquireLease waits until the named lease is free and acquires it. If the holder has stopped
+// renewing the lease, AcquireLease releases it on the holder's behalf, because by the holder's
+// clock the lease may have years left.
 func (v *Vault) AcquireLease(ctx context.Context, name string) (*Lease, error) {
 	var seen circlestate.Lease
 	for since := time.Now(); ; {
@@ -39,7 +40,7 @@ func (v *Vault) AcquireLease(ctx context.Context, name string) (*Lease, error) {
 			seen, since = held, time.Now()
 		} else if time.Since(since) > 2*leaseDuration {
 			abandoned := Lease{vault: v, name: leaseNamePrefix + name, holderID: held.Holder}
-			_ = abandoned.propose(ctx, 0) // the next try shows what came of it
+			_ = abandoned.propose(ctx, 0) // the next attempt shows whether this worked
 		}
 		select {
 		case <-ctx.Done():
@@ -49,7 +50,8 @@ func (v *Vault) AcquireLease(ctx context.Context, name string) (*Lease, error) {
 	}
 }
 
-// currentLease returns a lease as the directory has it, zero when that is not known.
+// currentLease returns the named lease as recorded in the circle state, or the zero value if it is
+// unknown.
 func (v *Vault) currentLease(name string) (l circlestate.Lease) {
 	_ = v.cfg.Node.ViewCircleState(func(d circlestate.View) error {
 		l, _ = d.Lease(leaseNamePrefix + name)
@@ -58,7 +60,7 @@ func (v *Vault) currentLease(name string) (l circlestate.Lease) {
 	return l
 }
 
-// TryAcquireLease takes the lease if nobody holds it.
+// TryAcquireLease acquires the named lease if it is free. It returns false if the lease is held.
 func (v *Vault) TryAcquireLease(ctx context.Context, name string) (*Lease, bool, error) {
 	l := &Lease{vault: v, name: leaseNamePrefix + name}
 	rand.Read(l.holderID[:])
@@ -73,11 +75,12 @@ func (v *Vault) TryAcquireLease(ctx context.Context, name string) (*Lease, bool,
 	return l, true, nil
 }
 
+// propose proposes to hold the lease for the duration d. A duration of zero releases the lease.
 func (l *Lease) propose(ctx context.Context, d time.Duration) error {
 	return l.vault.propose(ctx, circlestate.Command{TakeLease: &circlestate.TakeLease{Name: l.name, Holder: l.holderID, Duration: d.Milliseconds()}})
 }
 
-// renewLoop makes the lease longer until ctx ends.
+// renewLoop renews the lease periodically until ctx is done.
 func (l *Lease) renewLoop(ctx context.Context) {
 	for {
 		select {
@@ -93,7 +96,7 @@ func (l *Lease) renewLoop(ctx context.Context) {
 	}
 }
 
-// Release gives the lease back.
+// Release stops renewing the lease and frees it.
 func (l *Lease) Release(ctx context.Context) error {
 	l.stopRenewal()
 	l.renewalGroup.Wait()

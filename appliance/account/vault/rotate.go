@@ -9,11 +9,13 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Rotate makes a new secret for the boxes of now, seals everything anew with it, and
-// forgets the old ones: whoever left with an old one can open nothing that comes.
-// What was sealed before, they may have read: that must change by itself.
+// Rotate generates a new circle secret for the current boxes, re-encrypts all values with it, and
+// deletes the old secrets. A box that left the circle with an old secret cannot decrypt anything
+// that is stored afterwards. It may have read the existing values, so those must be replaced
+// separately.
 //
-// Several boxes may do so at once. What one leaves half done, Run finishes at any other.
+// Several boxes may rotate at the same time. If one box leaves a rotation unfinished, Run completes
+// it on any other box.
 func (v *Vault) Rotate(ctx context.Context) error {
 	s, err := v.readRingState()
 	if err != nil || s.newestNumber == 0 {
@@ -25,7 +27,7 @@ func (v *Vault) Rotate(ctx context.Context) error {
 	return v.finishRotation(ctx)
 }
 
-// finishRotation brings all values to the newest ring, and then drops the older rings.
+// finishRotation re-encrypts all values with the newest key ring, and then deletes the older rings.
 func (v *Vault) finishRotation(ctx context.Context) error {
 	s, err := v.readRingState()
 	if err != nil || len(s.olderNumbers) == 0 {
@@ -52,13 +54,14 @@ func (v *Vault) finishRotation(ctx context.Context) error {
 	return nil
 }
 
-// reencrypt brings a value from an older ring to this one.
+// reencrypt re-encrypts a value with the given key ring if the value uses an older one.
 //
-// Invariant: no value goes back to an older ring, which may be dropped by now.
+// Invariant: a value never moves back to an older ring, because that ring may already have been
+// deleted.
 func (v *Vault) reencrypt(ctx context.Context, name string, ringNumber uint64, secret [32]byte) error {
 	old, err := v.readRecord(valueNamePrefix + name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // removed meanwhile
+		return nil // the value was deleted in the meantime
 	}
 	var b encryptedValue
 	if err != nil || wire.Unmarshal(old.Value, &b) == nil && b.RingNumber >= ringNumber {
@@ -66,7 +69,7 @@ func (v *Vault) reencrypt(ctx context.Context, name string, ringNumber uint64, s
 	}
 	value, err := v.decrypt(name, old.Value)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // its ring is dropped: it needs none of those that are left
+		return nil // its ring was deleted, so it needs none of the remaining rings
 	}
 	if err != nil {
 		return err

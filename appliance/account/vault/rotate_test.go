@@ -13,10 +13,10 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// interruptedNode is a node at which something happens before one of its commands is decided.
+// interruptedNode is a fake node that calls a hook just before one of its commands is committed.
 type interruptedNode struct {
 	fakeNode
-	commandsBeforeHook int // commands
+	commandsBeforeHook int // number of commands that pass before the hook runs
 	hook               func() error
 }
 
@@ -29,7 +29,9 @@ func (n *interruptedNode) ProposeCommand(ctx context.Context, c circlestate.Comm
 	return n.fakeNode.ProposeCommand(ctx, c)
 }
 
-// The lead may move at any step of a change of the secret: the box breaks off, or goes on beside the next one.
+// TestRotate_LeavesOneSecretWhenInterrupted checks that exactly one circle secret remains and all
+// values stay readable, whatever interrupts a rotation. Leadership can move at any step of a
+// rotation. The old leader then either aborts or continues concurrently with the new one.
 func TestRotate_LeavesOneSecretWhenInterrupted(t *testing.T) {
 	type operation func(context.Context, *Vault, map[string]string) error
 	rotate := func(ctx context.Context, v *Vault, _ map[string]string) error { return v.Rotate(ctx) }

@@ -1,12 +1,16 @@
-// Package vault keeps small secrets of the circle, such as the token for its public
-// name and the keys of its certificates, where every box has them and no copy of the
-// disk shows them: sealed in the circle shard, with a secret that is wrapped for each
-// box alone. It has leases, too, so that only one box does a thing at a time.
+// Package vault stores small secrets of the circle, such as the token for its public domain name
+// and the private keys of its certificates. Every box has the values, but they do not appear in
+// plain text in a copy of a disk. They are stored in the replicated circle state, encrypted with a
+// circle secret that is wrapped (encrypted) separately for each box. The package also provides
+// leases, which are locks that let only one box do a job at a time.
 //
-// Each box publishes a key under ring/box/ID, signed by the box. A ring, ring/secret/N,
-// holds the secret wrapped (HPKE, RFC 9180) for the boxes of that time. The newest ring
-// seals; a box without a place in it is given one by any box that has. A gift that
-// nobody has received gets none. Reading needs this box alone; writing, the circle.
+// Each box publishes a public key, signed by the box, under the name ring/box/ID. A key ring, named
+// ring/secret/N, holds one circle secret, wrapped with HPKE (RFC 9180) for the boxes that were
+// members at the time. New values are encrypted with the newest ring. If a box is missing from that
+// ring, any box that is in the ring adds it. A gift (a box prepared for a new keeper) is not added
+// until its recipient has accepted it.
+//
+// Reading needs only the local box. Writing needs the circle to commit the change.
 package vault
 
 import (
@@ -28,20 +32,21 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// ErrLocked says that this box was not given the secret yet: another one that has it
-// must be in reach once.
+// ErrLocked means that the circle secret has not been wrapped for this box yet. Another box that
+// has the secret must be reachable once.
 var ErrLocked = errors.New("vault: this box has not been given the circle's secret yet")
 
-// ErrRejected says that the circle did not take a value; the text has the code.
+// ErrRejected means that the circle rejected a change. The text of the returned error includes the
+// result code.
 var ErrRejected = errors.New("vault: the circle refused")
 
-// errConflict says that another box was faster.
+// errConflict means that another box changed the value first.
 var errConflict = fmt.Errorf("%w: %s", ErrRejected, circlestate.VersionConflict)
 
-// MaxValueSize is the size of the largest value, in bytes.
+// MaxValueSize is the maximum size of a value, in bytes.
 const MaxValueSize = circlestate.MaxSealedValueSize - 128
 
-// Node is what the vault needs of the box's node; *raftnode.Node is one.
+// Node is the part of the box's Raft node that a Vault uses. [raftnode.Node] implements it.
 type Node interface {
 	ViewCircleState(fn func(circlestate.View) error) error
 	ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
@@ -50,30 +55,31 @@ type Node interface {
 
 var _ Node = (*raftnode.Node)(nil)
 
-// Config is what a Vault stands on. Key and Node are needed.
+// Config configures a Vault. Key and Node are required.
 type Config struct {
 	Key    ident.Key
 	Node   Node
-	Logger *slog.Logger // nil: none
+	Logger *slog.Logger // nil disables logging
 }
 
-// Vault reads and writes the secrets. It is safe for concurrent use.
+// Vault reads and writes the encrypted values of a circle. It is safe for concurrent use.
 type Vault struct {
 	cfg     Config
 	keyPair *boxKeyPair
 
-	mu            sync.Mutex // guards last
+	mu            sync.Mutex // guards lastUnwrapped
 	lastUnwrapped unwrappedSecret
 }
 
-// unwrappedSecret is a ring that was opened: unwrapping costs a thousand times what the rest does.
+// unwrappedSecret caches the secret of one key ring, because unwrapping costs a thousand times as
+// much as the rest of a read.
 type unwrappedSecret struct {
 	ringNumber uint64
 	wrapped    string
 	secret     [32]byte
 }
 
-// New returns a Vault. It takes part in handing on the secret only while Run does.
+// New returns a Vault. The box helps to distribute the circle secret only while Run is running.
 func New(cfg Config) (*Vault, error) {
 	if cfg.Key.IsZero() || cfg.Node == nil {
 		return nil, errors.New("vault: key and node are required")
@@ -85,7 +91,7 @@ func New(cfg Config) (*Vault, error) {
 	return &Vault{cfg: cfg, keyPair: k}, err
 }
 
-// encryptedValue is what is stored for a value.
+// encryptedValue is the stored form of a value.
 type encryptedValue struct {
 	RingNumber uint64 `cbor:"1,keyasint"`
 	Nonce      []byte `cbor:"2,keyasint"`
@@ -94,16 +100,17 @@ type encryptedValue struct {
 
 const valueNamePrefix = "value/"
 
-// AccountValueName returns the name for a value that is one person's, and goes with their account.
+// AccountValueName returns the full name for a value that belongs to one user. Such a value is
+// deleted together with the account.
 func AccountValueName(account ident.AccountID, name string) string {
 	return strings.TrimPrefix(circlestate.AccountSealedPrefix(account), valueNamePrefix) + "/" + name
 }
 
-// Get returns a value: fs.ErrNotExist when there is none, ErrLocked when this box
-// cannot open it yet.
+// Get returns the named value. It returns fs.ErrNotExist if there is no such value, and ErrLocked
+// if this box cannot decrypt it yet.
 func (v *Vault) Get(name string) ([]byte, error) {
 	value, err := v.getOnce(name)
-	if errors.Is(err, fs.ErrNotExist) { // its ring may have been dropped between the two looks
+	if errors.Is(err, fs.ErrNotExist) { // a rotation may have deleted its ring between two reads
 		return v.getOnce(name)
 	}
 	return value, err
@@ -117,6 +124,8 @@ func (v *Vault) getOnce(name string) ([]byte, error) {
 	return v.decrypt(name, s.Value)
 }
 
+// readRecord returns the stored record with the given full name from the circle state, or
+// fs.ErrNotExist.
 func (v *Vault) readRecord(name string) (s circlestate.SealedValue, err error) {
 	err = v.cfg.Node.ViewCircleState(func(view circlestate.View) error {
 		var ok bool
@@ -151,7 +160,7 @@ func (v *Vault) decrypt(name string, raw []byte) ([]byte, error) {
 	return plaintext, nil
 }
 
-// Put stores a value for all boxes.
+// Put encrypts a value and stores it for all boxes.
 func (v *Vault) Put(ctx context.Context, name string, value []byte) error {
 	if len(value) > MaxValueSize {
 		return fmt.Errorf("vault: %s: %d bytes: %w", name, len(value), wire.ErrTooLarge)
@@ -159,9 +168,10 @@ func (v *Vault) Put(ctx context.Context, name string, value []byte) error {
 	return retryOnConflict(ctx, func() error { return v.putWithNewestRing(ctx, name, value) })
 }
 
-// putWithNewestRing seals a value with the newest ring; errConflict when that is another one afterwards.
+// putWithNewestRing stores a value encrypted with the newest key ring. It returns errConflict if
+// another box changed the value first, or if a different ring is the newest after the write.
 func (v *Vault) putWithNewestRing(ctx context.Context, name string, value []byte) error {
-	old, err := v.readRecord(valueNamePrefix + name) // before the ring: a newer one changes the value, too
+	old, err := v.readRecord(valueNamePrefix + name) // before the ring: a rotation changes the value too
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -179,7 +189,9 @@ func (v *Vault) putWithNewestRing(ctx context.Context, name string, value []byte
 	return err
 }
 
-// retryOnConflict tries again while other boxes are faster, and gives this one time to hear of them.
+// retryOnConflict calls attempt again while it returns errConflict. It backs off exponentially,
+// which gives this box time to receive the changes of the other boxes. It gives up once the delay
+// would exceed ten seconds.
 func retryOnConflict(ctx context.Context, attempt func() error) error {
 	for wait := 10 * time.Millisecond; ; wait *= 2 {
 		if err := attempt(); !errors.Is(err, errConflict) || wait > 10*time.Second {
@@ -193,7 +205,8 @@ func retryOnConflict(ctx context.Context, attempt func() error) error {
 	}
 }
 
-// putIfVersion takes the place of one version of a value; zero: of none.
+// putIfVersion encrypts and stores a value, provided that the stored value still has the given
+// version. Version zero means that the value must not exist.
 func (v *Vault) putIfVersion(ctx context.Context, name string, value []byte, ringNumber uint64, secret [32]byte, version uint64) error {
 	aead, err := chacha20poly1305.NewX(secret[:])
 	if err != nil {
@@ -205,12 +218,14 @@ func (v *Vault) putIfVersion(ctx context.Context, name string, value []byte, rin
 	return v.propose(ctx, circlestate.Command{PutSealed: &circlestate.PutSealed{Name: valueNamePrefix + name, Value: wire.MustMarshal(b), Conditional: true, IfVersion: version}})
 }
 
-// Delete removes a value and all below it; it is no error when there is none.
+// Delete removes a value and all values whose names are below it. It is not an error if there is
+// none.
 func (v *Vault) Delete(ctx context.Context, name string) error {
 	return v.propose(ctx, circlestate.Command{DropSealed: &circlestate.DropSealed{Name: valueNamePrefix + name}})
 }
 
-// Names returns the names below one, of all values for "".
+// Names returns the names of the values below the given name. If that name is "", it returns all
+// names.
 func (v *Vault) Names(parent string) (names []string, err error) {
 	err = v.cfg.Node.ViewCircleState(func(view circlestate.View) error {
 		for _, n := range view.SealedNames(strings.TrimSuffix(valueNamePrefix+parent, "/")) {
@@ -224,16 +239,18 @@ func (v *Vault) Names(parent string) (names []string, err error) {
 	return names, err
 }
 
-// Stat returns when a value was put and about how large it is, fs.ErrNotExist when
-// there is none.
+// Stat returns the time at which a value was stored and its approximate size. It returns
+// fs.ErrNotExist if there is no such value.
 func (v *Vault) Stat(name string) (at time.Time, size int64, err error) {
 	s, err := v.readRecord(valueNamePrefix + name)
 	return time.UnixMilli(s.Time), int64(len(s.Value)), err
 }
 
-// CircleChanged is closed when something in the circle changes.
+// CircleChanged returns a channel that is closed at the next change in the circle.
 func (v *Vault) CircleChanged() <-chan struct{} { return v.cfg.Node.CircleChanged() }
 
+// propose proposes a change to the circle state. It converts a rejection into an error that wraps
+// ErrRejected.
 func (v *Vault) propose(ctx context.Context, c circlestate.Command) error {
 	out, err := v.cfg.Node.ProposeCommand(ctx, c)
 	if err == nil && out.Code == circlestate.VersionConflict {

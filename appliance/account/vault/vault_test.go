@@ -18,7 +18,7 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// fakeCircle is a directory that several boxes share.
+// fakeCircle is an in-memory circle state that several boxes share.
 type fakeCircle struct {
 	t            *testing.T
 	mu           sync.Mutex
@@ -28,7 +28,7 @@ type fakeCircle struct {
 	changed      chan struct{}
 }
 
-// fakeNode is one box's sight of it.
+// fakeNode implements Node for one box of a fakeCircle.
 type fakeNode struct {
 	*fakeCircle
 	boxKey ident.Key
@@ -94,7 +94,8 @@ func (c *fakeCircle) mustApply(n fakeNode, cmd circlestate.Command) {
 	}
 }
 
-// admitBox lets a second box in, as a gift or not.
+// admitBox adds a second box to the circle, optionally as a gift. The byte b is the seed of its
+// key.
 func (c *fakeCircle) admitBox(inviter fakeNode, b byte, gift bool) fakeNode {
 	n := fakeNode{fakeCircle: c, boxKey: keyFromByte(c.t, b)}
 	var r *roster.State
@@ -162,7 +163,7 @@ func TestVault_UnreceivedGiftGetsNoSecret(t *testing.T) {
 		}
 		b := c.admitBox(a, 2, true)
 		vb := newTestVault(t, b)
-		// It tells a key all the same.
+		// The gift publishes a key anyway.
 		c.mustApply(b, circlestate.Command{PutSealed: &circlestate.PutSealed{Name: boxKeyName(b.boxKey.BoxID()), Value: vb.keyPair.encodeSignedPublicKey()}})
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
@@ -173,7 +174,8 @@ func TestVault_UnreceivedGiftGetsNoSecret(t *testing.T) {
 	})
 }
 
-// A key that another box told in a box's name is not believed.
+// TestVault_ForgedKeyGetsNoSecret checks that the vault ignores a public key that one box published
+// in the name of another.
 func TestVault_ForgedKeyGetsNoSecret(t *testing.T) {
 	c, a := newFakeCircle(t)
 	va := newTestVault(t, a)
@@ -248,7 +250,8 @@ func TestVault_ListsDeletesAndLimitsValues(t *testing.T) {
 	}
 }
 
-// What lies sealed is bound to its name: moved, it opens nothing.
+// TestVault_BindsCiphertextToName checks that a ciphertext cannot be decrypted after it is copied
+// to another name.
 func TestVault_BindsCiphertextToName(t *testing.T) {
 	c, a := newFakeCircle(t)
 	v := newTestVault(t, a)
@@ -278,7 +281,7 @@ func TestLease_RenewsAndExpires(t *testing.T) {
 		if _, ok, err := vb.TryAcquireLease(t.Context(), "cert"); ok || err != nil {
 			t.Fatalf("taken from its holder: %v %v", ok, err)
 		}
-		held.stopRenewal() // the box burns
+		held.stopRenewal() // the box dies and stops renewing
 		held.renewalGroup.Wait()
 		start := time.Now()
 		second, err := vb.AcquireLease(t.Context(), "cert")
@@ -336,7 +339,7 @@ func TestLease_ExpiresDespiteWrongHolderClock(t *testing.T) {
 		if err := v.propose(t.Context(), circlestate.Command{Time: time.Now().AddDate(14, 0, 0).UnixMilli(), TakeLease: take}); err != nil {
 			t.Fatal(err)
 		}
-		for _, free := range []bool{true, false} { // the second holder lives
+		for _, free := range []bool{true, false} { // the second holder keeps renewing
 			ctx, cancel := context.WithTimeout(t.Context(), 5*leaseDuration)
 			defer cancel()
 			l, err := v.AcquireLease(ctx, "cert")

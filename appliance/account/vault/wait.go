@@ -8,8 +8,9 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// WaitUntilSecretShared waits until every box of the circle can open what is sealed, or ctx ends. The first
-// secret is known to one box alone for a second or two, and would burn with it.
+// WaitUntilSecretShared waits until every box of the circle can decrypt the stored values, or until
+// ctx is done. For a second or two after its creation, the first circle secret is known to one box
+// only, and would be lost with that box.
 func (v *Vault) WaitUntilSecretShared(ctx context.Context) {
 	for {
 		changed := v.CircleChanged()

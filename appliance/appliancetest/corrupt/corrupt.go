@@ -1,5 +1,6 @@
-// Package corrupt does to a state directory what bad cards do, and reads from the table
-// in raftnode/DESIGN.md what is to come of it. It is for tests.
+// Package corrupt damages the state directory of a box in the ways that a failing SD card does. It
+// also parses the damage table in raftnode/DESIGN.md, which specifies how a box behaves after each
+// kind of damage. It is for tests.
 package corrupt
 
 import (
@@ -14,10 +15,10 @@ import (
 	"redhen/provision/statedir"
 )
 
-// Damage is what happens to a file.
+// Damage is a way in which a file can be corrupted.
 type Damage string
 
-// The harms, as the table calls them.
+// The kinds of damage. The values are the words that the damage table uses.
 const (
 	BitFlipped Damage = "flipped"
 	Truncated  Damage = "cut"
@@ -26,18 +27,20 @@ const (
 	Outdated   Damage = "old"
 )
 
-// AllDamages returns all harms.
+// AllDamages returns all kinds of damage.
 func AllDamages() []Damage { return []Damage{BitFlipped, Truncated, Emptied, Deleted, Outdated} }
 
-// Disk is the state directory of a box that is off.
+// Disk is the state directory of a stopped box.
 type Disk struct {
 	Dir            string
-	EarlierCopyDir string // an earlier copy of it
-	Marker         string // a text that states, log and journals have in what is in use: there bytes are flipped
+	EarlierCopyDir string // an earlier copy of Dir
+	Marker         string // text in the live data of states, log and journals; bits are flipped there
 }
 
-// ApplyDamage harms all files of some kinds, and reports whether anything is different by that. Of a kind that
-// a box at rest does not have, a file is left over from another day first; see plant. Without kinds the whole card is old.
+// ApplyDamage applies the damage to all files of the given kinds, and reports whether that changed
+// anything. If the directory has no file of a kind, because an idle box has none, ApplyDamage first
+// creates a leftover one with createLeftover. If kinds is empty, it reverts the whole directory to
+// the earlier copy.
 func (c Disk) ApplyDamage(damage Damage, kinds []string) (changed bool, err error) {
 	if len(kinds) == 0 {
 		return true, errors.Join(os.RemoveAll(c.Dir), CopyStateDir(c.Dir, c.EarlierCopyDir))
@@ -52,7 +55,7 @@ func (c Disk) ApplyDamage(damage Damage, kinds []string) (changed bool, err erro
 				return false, fmt.Errorf("the card has no %q, and none can be planted", kind)
 			}
 			if changed = true; damage == Outdated {
-				continue // it is
+				continue // the leftover file is already outdated
 			}
 		}
 		for _, file := range files {
@@ -87,7 +90,9 @@ func (c Disk) damageFile(damage Damage, file string) (changed bool, err error) {
 	return !bytes.Equal(damaged, original), errors.Join(err, os.WriteFile(path, damaged, 0o600))
 }
 
-// flipBits turns a bit of the mark wherever it stands, since only its owner knows which is in use; else one in the middle.
+// flipBits returns a copy of b with one bit flipped in every occurrence of the marker, because only
+// the code that owns the file knows which occurrence is live. If b does not contain the marker, it
+// flips one bit in the middle.
 func (c Disk) flipBits(b []byte) []byte {
 	marker := []byte(c.Marker)
 	if bytes.Contains(b, marker) {
@@ -99,7 +104,8 @@ func (c Disk) flipBits(b []byte) []byte {
 	return b
 }
 
-// nonZeroMidpoint returns where half of the bytes that are not zero have been: files are padded.
+// nonZeroMidpoint returns the offset before which half of the non-zero bytes lie. It ignores zeros
+// because files are padded with them.
 func nonZeroMidpoint(b []byte) int {
 	remaining := (len(b) - bytes.Count(b, []byte{0})) / 2
 	return max(0, slices.IndexFunc(b, func(c byte) bool {
@@ -110,7 +116,8 @@ func nonZeroMidpoint(b []byte) int {
 	}))
 }
 
-// filesOfKind returns the files of a kind, by their paths below a state directory.
+// filesOfKind returns the paths, relative to the state directory dir, of all files of the given
+// kind.
 func filesOfKind(dir, kind string) (files []string) {
 	fs.WalkDir(os.DirFS(dir), ".", func(file string, e fs.DirEntry, err error) error {
 		if k, _ := statedir.KindOf(file); err == nil && e.Type().IsRegular() && k.Name == kind {
@@ -121,7 +128,8 @@ func filesOfKind(dir, kind string) (files []string) {
 	return files
 }
 
-// CopyStateDir copies the state directory of a box that is off. The zeros at the end of its files take no room.
+// CopyStateDir copies the state directory of a stopped box. It writes sparse files, so trailing
+// zeros use no disk space.
 func CopyStateDir(to, from string) error {
 	return fs.WalkDir(os.DirFS(from), ".", func(file string, e fs.DirEntry, err error) error {
 		if err != nil || !e.Type().IsRegular() {

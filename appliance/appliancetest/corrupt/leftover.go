@@ -12,13 +12,14 @@ import (
 	"redhen/provision/wire"
 )
 
-// leftoverRecipe says how a file comes about that a box at rest does not have.
+// leftoverRecipe describes how to create a kind of file that an idle box does not have.
 type leftoverRecipe struct {
-	sourceKind   string // one for each of yesterday's files of this kind; "": one in all
-	pathTemplate string // {file}, {base}, {stem} and {shard} are of that file; "": the kind's pattern
-	content      string // "": the bytes of that file
+	sourceKind   string // create one file per earlier file of this kind; "" creates a single file
+	pathTemplate string // expands {file}, {base}, {stem}, {shard} of the source; "" uses the kind's pattern
+	content      string // "" copies the content of the source file
 }
 
+// leftoverRecipes returns the recipes, keyed by the name of the kind of file.
 func leftoverRecipes() map[string]leftoverRecipe {
 	const quarantineSuffix = statedir.SuffixQuarantined + "1"
 	record := func(fields ...any) string {
@@ -83,7 +84,8 @@ func leftoverRecipes() map[string]leftoverRecipe {
 	}
 }
 
-// createLeftover leaves files of a kind on the card, as if from another day; none where it does not know how.
+// createLeftover creates files of the given kind in the state directory, as if they were left over
+// from an earlier run. It does nothing if there is no recipe for the kind.
 func (c Disk) createLeftover(kind string) (err error) {
 	l, known := leftoverRecipes()[kind]
 	if !known {

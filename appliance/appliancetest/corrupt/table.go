@@ -10,20 +10,22 @@ import (
 	"redhen/provision/statedir"
 )
 
-// PeerSituation says who is with a box.
+// PeerSituation says whether the damaged box has other boxes in its circle, and whether they are
+// online. Each value is a column of the damage table.
 type PeerSituation string
 
-// The companies, as the table calls them.
+// The peer situations. The values are the column headings of the damage table.
 const (
 	NoPeers      PeerSituation = "alone"
 	PeersOffline PeerSituation = "friends away"
 	PeersOnline  PeerSituation = "friends there"
 )
 
-// AllPeerSituations returns all companies, in the order of the table.
+// AllPeerSituations returns all peer situations, in the order of the table's columns.
 func AllPeerSituations() []PeerSituation { return []PeerSituation{NoPeers, PeersOffline, PeersOnline} }
 
-// BaselineFaults is what a box in that company says without any harm, or while it catches up.
+// BaselineFaults returns the faults that a box in this situation reports even without damage, or
+// while it catches up.
 func (c PeerSituation) BaselineFaults() []status.FaultCode {
 	always := []status.FaultCode{status.CodeClockUnset, status.CodeScrubOverdue, status.CodeNotInternetReachable, status.CodeReplicasSyncing, status.CodeReplicasNotVoting}
 	return append(always, map[PeerSituation][]status.FaultCode{
@@ -32,46 +34,47 @@ func (c PeerSituation) BaselineFaults() []status.FaultCode {
 	}[c]...)
 }
 
-// Availability is what people can do at a box.
+// Availability describes what users can do on a box.
 type Availability string
 
-// What may work, as the table calls it.
+// The levels of availability. The values are the words that the damage table uses.
 const (
-	FullyAvailable      Availability = "all"     // log in, read every file, write
-	SomeFilesUnreadable Availability = "some"    // log in and write; not every file can be read
-	ReadOnly            Availability = "reading" // log in and read files
+	FullyAvailable      Availability = "all"     // users can log in, read every file, and write
+	SomeFilesUnreadable Availability = "some"    // users can log in and write, but cannot read every file
+	ReadOnly            Availability = "reading" // users can log in and read files
 	Unavailable         Availability = "nothing"
-	NotApplicable       Availability = "–" // such a box has no such file
+	NotApplicable       Availability = "–" // a box in this situation has no such file
 )
 
-// Allows reports whether the table's words, which may have an "or", cover what was seen.
+// Allows reports whether the observed availability matches w, which may list alternatives separated
+// by "or".
 func (w Availability) Allows(observed Availability) bool {
 	return slices.Contains(strings.Split(string(w), " or "), string(observed))
 }
 
-// Expectation is what the table promises of one box.
+// Expectation is the behavior that the damage table specifies for a box in one peer situation.
 type Expectation struct {
 	Availability   Availability
-	RequiredFaults []status.FaultCode // be said
-	OptionalFaults []status.FaultCode // be said, too
+	RequiredFaults []status.FaultCode // faults that the box must report
+	OptionalFaults []status.FaultCode // faults that the box may also report
 }
 
-// FileGroup is kinds of files that are harmed together.
+// FileGroup is a set of file kinds that are damaged together.
 type FileGroup struct {
 	Name  string
-	Kinds []string // none: the whole card
+	Kinds []string // empty means the whole state directory
 }
 
-// Row is a row of the table.
+// Row is a row of the damage table.
 type Row struct {
 	FileGroups   []FileGroup
 	Damages      []Damage
 	Expectations map[PeerSituation]Expectation
-	LosesData    bool // what no other house had
-	NeedsKeeper  bool // has to act: friends do not heal it
+	LosesData    bool // data that no other house had is lost
+	NeedsKeeper  bool // the keeper must act; other boxes cannot repair the damage
 }
 
-// CombinedFileGroup is all subjects of the row at once.
+// CombinedFileGroup returns one group with the file kinds of all groups in the row.
 func (r Row) CombinedFileGroup() FileGroup {
 	all := FileGroup{Name: r.FileGroups[0].Name}
 	for _, s := range r.FileGroups {
@@ -82,8 +85,8 @@ func (r Row) CombinedFileGroup() FileGroup {
 
 const tableHeader = "| files | harm | alone | friends away | friends there | what heals |\n|---|---|---|---|---|---|\n"
 
-// ParseDamageTable reads the rows from the text of raftnode/DESIGN.md. It is an error unless exactly one
-// tells of each harm to each kind of file.
+// ParseDamageTable parses the damage table from the text of raftnode/DESIGN.md. It returns an error
+// unless exactly one row covers each combination of a kind of file and a kind of damage.
 func ParseDamageTable(design string) (rows []Row, err error) {
 	_, text, _ := strings.Cut(design, tableHeader)
 	text, _, _ = strings.Cut(text, "\n\n")
@@ -97,7 +100,8 @@ func ParseDamageTable(design string) (rows []Row, err error) {
 	return rows, checkCoverage(rows)
 }
 
-// parseRow reads a row; one that names no files is about those above it.
+// parseRow parses one row of the table. A row that names no files applies to the files of the row
+// above.
 func parseRow(line string, above Row) (r Row, err error) {
 	cols := strings.Split(line, "|")
 	if len(cols) != 8 {
@@ -121,7 +125,7 @@ func parseRow(line string, above Row) (r Row, err error) {
 	}
 	var cell Expectation
 	for i, situation := range AllPeerSituations() {
-		if words := splitCell(cols[3+i]); len(words) > 0 { // else as on its left
+		if words := splitCell(cols[3+i]); len(words) > 0 { // otherwise it repeats the cell to its left
 			cell = parseExpectation(words)
 		}
 		r.Expectations[situation] = cell
@@ -166,6 +170,8 @@ func parseExpectation(words []string) Expectation {
 	return c
 }
 
+// checkCoverage returns an error unless the rows cover each kind of damage exactly once for every
+// kind of file.
 func checkCoverage(rows []Row) (err error) {
 	covered := map[string][]Damage{}
 	for _, r := range rows {
@@ -181,7 +187,8 @@ func checkCoverage(rows []Row) (err error) {
 	return err
 }
 
-// CheckFaults returns an error unless the faults are those of the cell. The usual ones need not stand in it.
+// CheckFaults returns an error unless the reported faults match the cell. It ignores the baseline
+// faults, which the cell does not need to list.
 func (c Expectation) CheckFaults(faults []status.Fault, baseline ...status.FaultCode) error {
 	var reported []status.FaultCode
 	for _, f := range faults {
@@ -196,7 +203,8 @@ func (c Expectation) CheckFaults(faults []status.Fault, baseline ...status.Fault
 	return nil
 }
 
-// ObservedAvailability names what works at a box that gave so many of some files, and took a write or not.
+// ObservedAvailability classifies the availability of a box, given how many files could be read,
+// how many were tried, and whether a write succeeded.
 func ObservedAvailability(read, files int, wrote bool) Availability {
 	switch {
 	case wrote && read == files:

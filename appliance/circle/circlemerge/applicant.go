@@ -16,47 +16,56 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// mergeProtocol begins as every talk with a ticket does (pair.OpenTicketStream); one ask and its answer follow.
+// mergeProtocol starts with the handshake of every ticket-based protocol; see
+// [pair.OpenTicketStream]. One request and its response follow.
 const mergeProtocol = "/redhen/marry/1"
 
 const (
 	maxResponseSize = 256 << 10       // bytes
-	requestTimeout  = 2 * time.Minute // a dowry over a slow line, and the circle's decision
-	// slowPollInterval is the pause between two asks while keepers here take their time: the invite may be taken back.
+	requestTimeout  = 2 * time.Minute // covers sending a merge bundle over a slow uplink and committing it
+	// slowPollInterval is the pause between requests while keepers of this circle have yet to
+	// agree. The requests continue because the ticket may be revoked.
 	slowPollInterval = time.Minute
 )
 
+// requestStep says what a [mergeRequest] asks for.
 type requestStep uint8
 
 const (
-	stepPreview  requestStep = 1 // with a sketch; nobody is asked anything
-	stepApply    requestStep = 2 // with a sketch; a keeper is
-	stepTransfer requestStep = 3 // with the dowry of closed records
+	stepPreview  requestStep = 1 // sends an outline of the bundle; no keeper is asked
+	stepApply    requestStep = 2 // sends an outline of the bundle; a keeper is asked to approve
+	stepTransfer requestStep = 3 // sends the full bundle of the frozen circle state
 )
 
+// mergeRequest is what the applicant sends to the inviter.
 type mergeRequest struct {
 	Step     requestStep     `cbor:"1,keyasint"`
 	Bundle   []byte          `cbor:"2,keyasint"`
-	Proposer ident.AccountID `cbor:"3,keyasint,omitempty"` // asks
-	// With handing: people's sealed values, opened, by their names; and where the boxes are.
+	Proposer ident.AccountID `cbor:"3,keyasint,omitempty"` // the user who proposed the merge
+	// VaultValues and AddressRecords are sent only in [stepTransfer]. They hold the users'
+	// decrypted vault values, by name, and the addresses of the boxes.
 	VaultValues    map[string][]byte `cbor:"4,keyasint,omitempty"`
 	AddressRecords [][]byte          `cbor:"5,keyasint,omitempty"`
 }
 
+// mergeResponse is the inviter's response to a [mergeRequest].
 type mergeResponse struct {
-	// RefusalReason is a Hitch. To handing it is given only when it is sure that the dowry is not taken, and never will be.
+	// RefusalReason is a refusal code; see [RefusedError]. In the transfer step it is set only if
+	// the merge bundle was not committed and never can be.
 	RefusalReason string                   `cbor:"1,keyasint,omitempty"`
 	OutdatedBoxes []BoxLocation            `cbor:"2,keyasint,omitempty"`
 	Preview       circlestate.MergePreview `cbor:"3,keyasint,omitzero"`
-	// Accepted: a keeper has said yes. Ready: enough houses are in reach to take the dowry.
+	// Accepted means that a keeper has approved the merge. Ready means that enough houses are
+	// online to commit the merge bundle.
 	Accepted bool `cbor:"4,keyasint,omitempty"`
 	Ready    bool `cbor:"5,keyasint,omitempty"`
 }
 
-// errRequestNotAccepted says that the inviter's box was reached, and did not take the call.
+// errRequestNotAccepted means that the inviter was reachable but did not accept the request.
 var errRequestNotAccepted = errors.New("the call was not taken")
 
-// sendRequest asks the inviter once. An answer with a hitch is an error.
+// sendRequest sends one request to the inviter. A response with a refusal code is returned as a
+// [*RefusedError].
 func (r *Coordinator) sendRequest(ctx context.Context, j pair.Joiner, q mergeRequest) (a mergeResponse, words []pair.VerificationWord, err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -83,7 +92,8 @@ func (r *Coordinator) sendRequest(ctx context.Context, j pair.Joiner, q mergeReq
 	return a, words, err
 }
 
-// inviterSession is the way to the inviter, which stays open while an engagement holds. It is Run's.
+// inviterSession is the connection to the inviter, which stays open while a merge is pending. Only
+// [Coordinator.Run] uses it.
 type inviterSession struct {
 	attempt     attemptID
 	joiner      pair.Joiner
@@ -98,7 +108,8 @@ func (s *inviterSession) close() {
 	*s = inviterSession{}
 }
 
-// advanceMerge takes the next step of the engagement, at the box that talks with the inviter.
+// advanceMerge takes the next step of the pending merge, if this is the box that communicates with
+// the inviter.
 func (r *Coordinator) advanceMerge(ctx context.Context, s *inviterSession) error {
 	e, members := r.pendingMerge()
 	if !e.IsActive() || s.attempt != attemptOf(e) {
@@ -126,7 +137,8 @@ func (r *Coordinator) advanceMerge(ctx context.Context, s *inviterSession) error
 	return r.requestApproval(ctx, s, e, agreed)
 }
 
-// requestApproval asks for the yes, and closes the records when everybody has said it and the other circle can take them now.
+// requestApproval asks the inviter for approval. It freezes the circle state once all keepers have
+// agreed and the inviting circle is ready to commit the bundle.
 func (r *Coordinator) requestApproval(ctx context.Context, s *inviterSession, e circlestate.PendingMerge, agreed bool) error {
 	d, err := r.buildBundle()
 	if err != nil {
@@ -148,7 +160,8 @@ func (r *Coordinator) requestApproval(ctx context.Context, s *inviterSession, e 
 	return nil
 }
 
-// transferBundle gives the closed records to the inviter. They are opened again only by its word that they were refused.
+// transferBundle sends the frozen circle state to the inviter. It unfreezes the state only if the
+// inviter responds that it has rejected the bundle.
 func (r *Coordinator) transferBundle(ctx context.Context, s *inviterSession, e circlestate.PendingMerge) error {
 	d, err := r.buildBundle()
 	if err != nil {
@@ -168,7 +181,7 @@ func (r *Coordinator) transferBundle(ctx context.Context, s *inviterSession, e c
 func (r *Coordinator) buildBundle() (d circlestate.MergeBundle, err error) {
 	err = r.readState(func(v circlestate.View) error {
 		d = v.MergeBundle()
-		for _, a := range d.Accounts { // the other circle does not know of this one's thefts
+		for _, a := range d.Accounts { // the other circle does not know which boxes of this circle were stolen
 			for i, device := range a.AppPasswords {
 				if v.IsDigestHashExposed(a.ID, device.ID) {
 					a.AppPasswords[i] = account.WithoutDigestHashes(device)
@@ -180,15 +193,16 @@ func (r *Coordinator) buildBundle() (d circlestate.MergeBundle, err error) {
 	return d, err
 }
 
-// userVaultPrefix is the name below which the vault has people's own values.
+// userVaultPrefix is the prefix of the vault entries that belong to individual users.
 const userVaultPrefix = "account"
 
-// maxVaultValuesSize bounds the bytes of those that go along.
+// maxVaultValuesSize limits the total size of the transferred vault values, in bytes.
 const maxVaultValuesSize = 512 << 10
 
-// userVaultValues opens what people have had sealed, such as where they are told of trouble.
+// userVaultValues decrypts the users' vault values, such as the addresses to which their alerts are
+// sent.
 func (r *Coordinator) userVaultValues() map[string][]byte {
-	names, _ := r.cfg.Vault.Names(userVaultPrefix) // without a circle there are none
+	names, _ := r.cfg.Vault.Names(userVaultPrefix) // a box without a circle has no values
 	opened, size := map[string][]byte{}, 0
 	for _, name := range names {
 		value, err := r.cfg.Vault.Get(name)
@@ -201,7 +215,8 @@ func (r *Coordinator) userVaultValues() map[string][]byte {
 	return opened
 }
 
-// vaultValueOwner returns whose value it is.
+// vaultValueOwner returns the account that owns a vault entry, or "" if the entry does not belong
+// to a user.
 func vaultValueOwner(name string) ident.AccountID {
 	rest, is := strings.CutPrefix(name, userVaultPrefix+"/")
 	if id, _, _ := strings.Cut(rest, "/"); is {
@@ -210,6 +225,7 @@ func vaultValueOwner(name string) ident.AccountID {
 	return ""
 }
 
+// recordContact stores the result of a request to the inviter for [Coordinator.Status].
 func (r *Coordinator) recordContact(e circlestate.PendingMerge, words []pair.VerificationWord, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -1,6 +1,12 @@
-// Package circlemerge makes one circle of two, and nobody erases anything first. A keeper of the circle that comes
-// opens an invite of the one that stays; when a keeper there and all keepers here have said yes, the records are
-// handed over, and each box follows. DESIGN.md has the steps, and what a power cut leaves of each.
+// Package circlemerge merges two circles into one, without anybody having to erase a box first.
+//
+// A keeper of the applicant circle opens a ticket (an invitation) that the inviting circle has
+// issued. One keeper of the inviting circle and all keepers of the applicant circle must agree. The
+// applicant then freezes its circle state and transfers it as a merge bundle. Finally, each of its
+// boxes moves to the inviting circle, after it has found its keeper's consent in that circle's
+// roster, the chain of signed membership changes.
+//
+// DESIGN.md describes the steps and what remains of each after a power failure.
 package circlemerge
 
 import (
@@ -21,7 +27,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Config is what a Registry stands on. All fields are needed.
+// Config holds the dependencies of a [Coordinator]. All fields are required.
 type Config struct {
 	Key    ident.Key
 	Node   *raftnode.Node
@@ -31,28 +37,31 @@ type Config struct {
 	Vault  *vault.Vault
 	Logger *slog.Logger
 
-	PublicName     func() string // the circle's name in the world; empty: none
-	HasRentedRelay func() bool   // whether it has a rented relay
+	PublicName     func() string // returns the circle's public host name, or "" if it has none
+	HasRentedRelay func() bool   // reports whether the circle uses a rented relay
 }
 
-// Coordinator is one box's part in marriages, on either side. It is safe for concurrent use.
+// Coordinator runs one box's part of a circle merge, as the inviter or as a member of the applicant
+// circle. It is safe for concurrent use.
 type Coordinator struct {
 	cfg    Config
 	log    *slog.Logger
 	self   ident.BoxID
-	wakeup chan struct{} // capacity 1: there is something to do
+	wakeup chan struct{} // capacity 1; wakes Run
 
-	commitMu sync.Mutex // held while a dowry is taken
+	commitMu sync.Mutex // held while a merge bundle is being committed
 
-	mu            sync.Mutex // guards what follows
+	mu            sync.Mutex // guards the fields below
 	applicants    map[ident.BoxID]Applicant
 	lastContact   contactResult
 	pendingRejoin *PendingRejoin
-	// applicantOfflineSince is since when the box that hands closed records over has been offline; else zero.
+	// applicantOfflineSince is the time at which the box that transfers the frozen circle state
+	// went offline. It is zero if that box is online or the state is not frozen.
 	applicantOfflineSince time.Time
 }
 
-// New returns a Registry that answers others at once, and does its own circle's part while Run runs.
+// New returns a Coordinator. It serves requests from other boxes immediately, but it advances a
+// merge of its own circle only while [Coordinator.Run] is running.
 func New(cfg Config) *Coordinator {
 	r := &Coordinator{cfg: cfg, log: cfg.Logger, self: cfg.Key.BoxID(), wakeup: make(chan struct{}, 1), applicants: map[ident.BoxID]Applicant{}}
 	cfg.Host.Handle(mergeProtocol, p2p.AllowPairing, r.serveMergeRequest)
@@ -60,10 +69,11 @@ func New(cfg Config) *Coordinator {
 	return r
 }
 
-// pollInterval is the pause between two looks at what there is to do.
+// pollInterval is how often [Coordinator.Run] checks for work.
 const pollInterval = 2 * time.Second
 
-// Run talks with the circle to which this one is engaged, and follows it there, until ctx ends.
+// Run negotiates a pending merge with the inviting circle and then moves this box to that circle.
+// It runs until ctx is done.
 func (r *Coordinator) Run(ctx context.Context) error {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
@@ -91,7 +101,8 @@ func (r *Coordinator) wake() {
 	}
 }
 
-// readState reads the directory.
+// readState calls fn with a view of the circle state. It returns [circle.ErrNoCircle] if this box
+// is not in a circle.
 func (r *Coordinator) readState(fn func(circlestate.View) error) error {
 	return r.cfg.Node.ViewCircleState(func(v circlestate.View) error {
 		if v.Roster() == nil {
@@ -101,9 +112,10 @@ func (r *Coordinator) readState(fn func(circlestate.View) error) error {
 	})
 }
 
-// pendingMerge returns the last one with the roster; zero where there is none.
+// pendingMerge returns the most recent pending merge, which may have been cancelled, and the
+// roster. It returns zero values for what does not exist.
 func (r *Coordinator) pendingMerge() (e circlestate.PendingMerge, members *roster.State) {
-	_ = r.readState(func(v circlestate.View) error { // without a circle there is none
+	_ = r.readState(func(v circlestate.View) error { // a box without a circle has no pending merge
 		e, _ = v.PendingMerge()
 		members = v.Roster()
 		return nil
@@ -111,10 +123,10 @@ func (r *Coordinator) pendingMerge() (e circlestate.PendingMerge, members *roste
 	return e, members
 }
 
-// commitTimeout is how long the circle has for one step.
+// commitTimeout is how long the circle has to commit one step of a merge.
 const commitTimeout = 10 * time.Second
 
-// proposeStep has the circle take a step of its engagement.
+// proposeStep proposes one step of the pending merge and waits for it to commit.
 func (r *Coordinator) proposeStep(ctx context.Context, step circlestate.UpdatePendingMerge) error {
 	if r.cfg.Node.Partitioned() {
 		return circle.ErrNoQuorum
@@ -129,7 +141,8 @@ func (r *Coordinator) proposeStep(ctx context.Context, step circlestate.UpdatePe
 	return err
 }
 
-// attemptID tells one engagement from another: after a no, the same invite may be used again.
+// attemptID identifies one merge attempt. The ticket alone is not enough, because it can be used
+// again after a rejection.
 type attemptID struct {
 	ticket string
 	since  int64
@@ -137,10 +150,10 @@ type attemptID struct {
 
 func attemptOf(e circlestate.PendingMerge) attemptID { return attemptID{e.Ticket, e.StartedAt} }
 
-// contactResult is what this box has heard of the inviter.
+// contactResult is the result of this box's last request to the inviter.
 type contactResult struct {
 	attempt           attemptID
 	verificationWords []pair.VerificationWord
-	offline           bool // it was not reached at the last try
+	offline           bool // the last request failed
 	refusal           *RefusedError
 }

@@ -10,15 +10,16 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// RefusedError says why two circles do not become one. Nothing was changed.
+// RefusedError says why two circles are not merged. Nothing has been changed.
 type RefusedError struct {
-	// Reason is a short code that never changes: one of those below, or of the directory.
+	// Reason is a short, stable code. It is one of the Reason constants or a code of the circle
+	// state.
 	Reason string
-	// OutdatedBoxes are those that have to be updated first, each with its house.
+	// OutdatedBoxes lists the boxes that have to be updated first.
 	OutdatedBoxes []BoxLocation
 }
 
-// BoxLocation is a box and its house, by their names.
+// BoxLocation holds the names of a box and its house.
 type BoxLocation struct {
 	Box   string `cbor:"1,keyasint"`
 	House string `cbor:"2,keyasint"`
@@ -28,26 +29,27 @@ func (p BoxLocation) hasInvalidName() bool {
 	return errors.Join(roster.ValidateName(p.Box), roster.ValidateName(p.House)) != nil
 }
 
-// What stands in RefusedError.Reason and in directory.PendingMerge.Why, beside the codes of a refused directory.Marry.
+// The values of [RefusedError.Reason] and [circlestate.PendingMerge.CancelReason], in addition to
+// the codes of a rejected [circlestate.MergeCircle] command.
 const (
 	ReasonLocalOutdated   = "old-here"       // boxes of this circle have to be updated first
-	ReasonRemoteOutdated  = "old-there"      // boxes of the other one have to
-	ReasonInviterOffline  = "away"           // the inviter is not in reach
-	ReasonOwnTicket       = "own"            // the invite is one of this circle
-	ReasonAlreadyPending  = "engaged"        // this circle is about to join one already
-	ReasonNotPending      = "none-asked"     // it is not
-	ReasonTooLarge        = "too-large"      // its records are
-	ReasonRejected        = "rejected"       // a keeper there said no
-	ReasonTicketInvalid   = "ended"          // the invite holds no more
-	ReasonCancelled       = "called-off"     // by a keeper here
-	ReasonApplicantLost   = "applicant-lost" // the box that was handing the records over went offline
-	ReasonTooLateToCancel = "too-late"       // to call it off: the records are being handed over
+	ReasonRemoteOutdated  = "old-there"      // boxes of the other circle have to be updated first
+	ReasonInviterOffline  = "away"           // the inviter is not reachable
+	ReasonOwnTicket       = "own"            // the ticket was issued by this circle
+	ReasonAlreadyPending  = "engaged"        // this circle already has a pending merge
+	ReasonNotPending      = "none-asked"     // this circle has no such pending merge
+	ReasonTooLarge        = "too-large"      // the merge bundle is too large
+	ReasonRejected        = "rejected"       // a keeper of the other circle rejected the merge
+	ReasonTicketInvalid   = "ended"          // the ticket is not valid any more
+	ReasonCancelled       = "called-off"     // a keeper of this circle cancelled the merge
+	ReasonApplicantLost   = "applicant-lost" // the box that was transferring the merge bundle went offline
+	ReasonTooLateToCancel = "too-late"       // the transfer has begun, so the merge cannot be cancelled
 )
 
-// Error names the code.
+// Error returns a message that contains the reason code.
 func (h *RefusedError) Error() string { return "the circles do not join: " + h.Reason }
 
-// Translate tells a person what happened, and the one thing to do.
+// Translate tells a user what happened and what to do next.
 func (h *RefusedError) Translate(w *i18n.Translator) string {
 	key := "marry.no." + h.Reason
 	if h.Reason == ReasonRemoteOutdated && len(h.OutdatedBoxes) == 0 {
@@ -63,7 +65,7 @@ func (h *RefusedError) Translate(w *i18n.Translator) string {
 	return w.Translate(key, "places", w.JoinList(places), "most", circle.MaxUsers)
 }
 
-// outdatedBoxes returns the boxes that keep a circle below a level.
+// outdatedBoxes returns the boxes that keep the circle below a format level.
 func outdatedBoxes(v circlestate.View, level uint64) (list []BoxLocation) {
 	for _, b := range v.BoxesBelowLevel(level) {
 		h, _ := v.Roster().House(b.House)
@@ -72,7 +74,8 @@ func outdatedBoxes(v circlestate.View, level uint64) (list []BoxLocation) {
 	return list
 }
 
-// permanentRefusal returns the hitch in an error of a call, nil where another try may do better.
+// permanentRefusal converts the error of a request into a [*RefusedError] if the failure is
+// permanent. It returns nil if a retry may succeed.
 func permanentRefusal(err error) *RefusedError {
 	if refusal, ok := errors.AsType[*pair.RefusalError](err); ok && refusal.Code != pair.CodeInviterBusy && refusal.Code != pair.CodeMalformed {
 		return &RefusedError{Reason: ReasonTicketInvalid}

@@ -15,34 +15,40 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Every box follows by itself: it asks the inviter, or a friend that has gone ahead, whether its circle has
-// been taken in. It believes no box for that, but the signature of its own keeper in their chain.
+// Each box moves to the inviting circle by itself. It asks the inviter, or a peer that has already
+// moved, whether its circle has been merged. It does not trust the box that answers. It trusts only
+// its own keeper's signature in the other circle's roster chain.
 
 const followProtocol = "/redhen/married/1"
 
 const (
-	changesPerPage = 200 // changes in one frame
+	changesPerPage = 200 // roster changes per frame
 	maxPageSize    = 1 << 20
-	followTimeout  = 5 * time.Minute // with the states that are fetched
-	// requeryInterval is the pause before a box that knows of nothing asks a friend again over the same connection.
+	followTimeout  = 5 * time.Minute // includes the time to fetch the states
+	// requeryInterval is how long a box that knows of no merge waits before it asks a peer again
+	// over the same connection.
 	requeryInterval = 10 * time.Minute
 )
 
-// followRequest asks whether a circle has come, with the box that asks.
+// followRequest asks whether the circle From, including the box that asks, has been merged into the
+// circle of the box that answers.
 type followRequest struct {
 	OldCircle ident.CircleID `cbor:"1,keyasint"`
 }
 
-// chainPage is a part of the answer. One without changes ends it, and has the rest.
+// chainPage is one frame of the response to a [followRequest]. A page without changes ends the
+// response and carries the other fields.
 type chainPage struct {
-	Changes        [][]byte        `cbor:"1,keyasint,omitempty"` // roster.Change
-	Replica        ident.ReplicaID `cbor:"2,keyasint,omitempty"` // the asker's in the circle's shard; zero: it was given up
-	AddressRecords [][]byte        `cbor:"3,keyasint,omitempty"` // where the boxes are
+	Changes        [][]byte        `cbor:"1,keyasint,omitempty"` // encoded [roster.Change] values
+	Replica        ident.ReplicaID `cbor:"2,keyasint,omitempty"` // the requester's ID in the circle shard; zero if it was declared lost
+	AddressRecords [][]byte        `cbor:"3,keyasint,omitempty"` // address records of the boxes
 }
 
-// lookupMergedBox returns the roster and its chain, with a box's number, if that came here from a circle and has not left on purpose since.
+// lookupMergedBox returns the roster, its chain and the replica ID of box, if box was merged into
+// this circle from the circle from and has not left voluntarily since. Otherwise it returns zero
+// values.
 func (r *Coordinator) lookupMergedBox(from ident.CircleID, box ident.BoxID) (members *roster.State, chain []roster.Change, id ident.ReplicaID) {
-	_ = r.readState(func(v circlestate.View) error { // without a circle nobody came
+	_ = r.readState(func(v circlestate.View) error { // without a circle no box was merged
 		b, _ := v.Roster().Box(box)
 		if _, ok := v.FindCompletedMerge(from, box); ok && (b.Status == roster.StatusActive || b.Status == roster.StatusLost) {
 			members, chain = v.Roster(), v.RosterChanges(0, roster.MaxChanges)
@@ -77,19 +83,20 @@ func (r *Coordinator) serveFollow(_ context.Context, from ident.BoxID, s p2p.Str
 		last = chainPage{Replica: id, AddressRecords: r.cfg.Host.AddrRecords()}
 	}
 	if wire.Write(s, last) == nil {
-		s.Read(make([]byte, 1)) // until the asker has taken it
+		s.Read(make([]byte, 1)) // wait until the requester has read the response
 	}
 }
 
-// mergeFollower is the part of Run that asks.
+// mergeFollower is the part of [Coordinator.Run] that finds out whether this box's circle has been
+// merged, and then moves the box.
 type mergeFollower struct {
 	*Coordinator
 	lastQueried map[ident.BoxID]time.Time
-	mergeSeen   bool // the circle is known to have gone
+	mergeSeen   bool // the circle is known to have been merged
 	moved       bool
 }
 
-// poll asks whom it is time to ask, and follows where the circle has gone.
+// poll queries the boxes that are due, and moves this box if its circle has been merged.
 func (f *mergeFollower) poll(ctx context.Context, s *inviterSession) (err error) {
 	e, mine := f.pendingMerge()
 	if f.moved || !mine.IsActive(f.self) {
@@ -102,14 +109,15 @@ func (f *mergeFollower) poll(ctx context.Context, s *inviterSession) (err error)
 			return nil
 		}
 	}
-	// The box that hands over waits for the inviter's word, which comes when it has taken all.
+	// The box that transfers the merge bundle waits for the inviter's response, which arrives when
+	// the inviter has stored everything.
 	if frozen && s.attempt == attemptOf(e) && (e.ContactBox != f.self || s.transferred || f.isStalled(e) || f.isTicketRefused(e)) {
 		if dialErr := pair.DialInviter(ctx, s.joiner); dialErr != nil {
 			return errors.Join(err, dialErr)
 		}
 		queryErr := f.queryAndFollow(ctx, e.Preview.Inviter, mine)
 		err = errors.Join(err, queryErr)
-		notMerged := !f.mergeSeen && (queryErr == nil || p2p.IsRemoteReset(queryErr)) // until it has the records, the inviter turns this box away
+		notMerged := !f.mergeSeen && (queryErr == nil || p2p.IsRemoteReset(queryErr)) // the inviter rejects this box until it has committed the merge bundle
 		if notMerged && f.isApplicantLost() {
 			f.log.Info("merge is called off: the applicant is offline", "box", e.ContactBox.Short())
 			return f.proposeStep(ctx, circlestate.UpdatePendingMerge{Step: circlestate.MergeStepCancel, Ticket: e.Ticket, CancelReason: ReasonApplicantLost, ConfirmUnfreeze: true})
@@ -118,10 +126,12 @@ func (f *mergeFollower) poll(ctx context.Context, s *inviterSession) (err error)
 	return err
 }
 
-// applicantTimeout is how long closed records wait for the box that hands them over.
+// applicantTimeout is how long a frozen circle state waits for the box that transfers it to come
+// back online.
 const applicantTimeout = time.Minute
 
-// watchApplicant notes since when the box that hands closed records over has been offline.
+// watchApplicant records since when the box that transfers the frozen circle state has been
+// offline.
 func (r *Coordinator) watchApplicant(box ident.BoxID, frozen bool) {
 	online := box == r.self || slices.ContainsFunc(r.cfg.Host.Links(), func(l p2p.Link) bool { return l.Box == box && l.State != p2p.LinkDown })
 	r.mu.Lock()
@@ -139,15 +149,16 @@ func (r *Coordinator) isApplicantLost() bool {
 	return !r.applicantOfflineSince.IsZero() && time.Since(r.applicantOfflineSince) >= applicantTimeout
 }
 
-// isTicketRefused reports whether the inviter takes the invite no more.
+// isTicketRefused reports whether the inviter has stopped accepting the ticket.
 func (f *mergeFollower) isTicketRefused(e circlestate.PendingMerge) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.lastContact.attempt == attemptOf(e) && f.lastContact.refusal != nil
 }
 
-// peersToQuery returns the friends to ask now. A box that was switched off knows of nothing: it asks each once for every
-// connection. Boxes of level 1 are asked only by one that is apart, and may not have heard of the level.
+// peersToQuery returns the peers to query now. A box that was switched off may have missed the
+// whole merge, so it queries each peer once per connection. In a circle at format level 1, only a
+// partitioned box queries its peers, because it may have missed that the level rose.
 func (f *mergeFollower) peersToQuery(frozen bool) (boxes []ident.BoxID) {
 	partitioned := f.cfg.Node.Partitioned()
 	if !partitioned && f.cfg.Node.Level() < 2 {
@@ -156,7 +167,8 @@ func (f *mergeFollower) peersToQuery(frozen bool) (boxes []ident.BoxID) {
 	for _, l := range f.cfg.Host.Links() {
 		last := f.lastQueried[l.Box]
 		due := frozen || f.mergeSeen || last.Before(l.Since) || time.Since(last) > requeryInterval || partitioned && time.Since(last) > 5*pollInterval
-		// A friend that has given this box up answers no beat, and may be asked all the same.
+		// A peer that has declared this box lost answers no heartbeats, but it can still be
+		// queried.
 		if due && (l.State != p2p.LinkDown || partitioned || f.mergeSeen) {
 			boxes = append(boxes, l.Box)
 		}
@@ -164,7 +176,8 @@ func (f *mergeFollower) peersToQuery(frozen bool) (boxes []ident.BoxID) {
 	return boxes
 }
 
-// queryAndFollow asks one box, and follows if it shows the way.
+// queryAndFollow queries one box, and moves this box if the response proves that its circle has
+// been merged.
 func (f *mergeFollower) queryAndFollow(ctx context.Context, box ident.BoxID, mine *roster.State) error {
 	ctx, cancel := context.WithTimeout(ctx, followTimeout)
 	defer cancel()
@@ -210,17 +223,19 @@ func (f *mergeFollower) fetchChain(ctx context.Context, box ident.BoxID, from id
 	return nil, last, errors.New("the chain does not end")
 }
 
-// errNoKeeperConsent says that a chain has no admission that the keeper of this box has signed for its present circle.
+// errNoKeeperConsent means that a roster chain contains no admission that the keeper of this box
+// has signed for its current circle.
 var errNoKeeperConsent = errors.New("the keeper of this box has not agreed to that circle")
 
-// verifyConsent verifies the chain of another circle, and that the keeper of a box has agreed that it goes there.
+// verifyConsent verifies the roster chain of another circle and checks that the keeper of the box
+// self has agreed to merge the box into that circle.
 func verifyConsent(chain []roster.Change, mine *roster.State, self ident.BoxID) (*roster.State, error) {
 	theirs, err := roster.Replay(chain)
 	if err != nil {
 		return nil, fmt.Errorf("chain of the other circle: %w", err)
 	}
 	me, _ := mine.Box(self)
-	commonLen := roster.CommonPrefixLen(mine, theirs) // what was signed before two sides parted is used up
+	commonLen := roster.CommonPrefixLen(mine, theirs) // signatures from before a split of the two circles have been used already
 	signed := slices.ContainsFunc(chain[commonLen:], func(c roster.Change) bool {
 		body, err := c.MergeAdmitBody()
 		return err == nil && body.Box == self && c.IsSignedBy(me.KeeperKey)
@@ -231,7 +246,8 @@ func verifyConsent(chain []roster.Change, mine *roster.State, self ident.BoxID) 
 	return theirs, nil
 }
 
-// moveToCircle has this box meet the others, take their records and start anew.
+// moveToCircle connects this box to the members of the other circle, fetches their circle state,
+// and restarts the node.
 func (f *mergeFollower) moveToCircle(ctx context.Context, theirs *roster.State, at chainPage) error {
 	var boxes []ident.BoxID
 	var members []p2p.Member
@@ -251,7 +267,8 @@ func (f *mergeFollower) moveToCircle(ctx context.Context, theirs *roster.State, 
 	return nil
 }
 
-// requestRejoin asks to be let in where this box was given up before it came.
+// requestRejoin asks to rejoin the other circle, which declared this box lost before the box could
+// move.
 func (f *mergeFollower) requestRejoin(ctx context.Context, box ident.BoxID, theirs *roster.State) error {
 	out, err := f.cfg.Rejoin.RequestAfterMerge(ctx, box, theirs)
 	if out != nil {

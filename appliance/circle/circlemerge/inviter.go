@@ -20,19 +20,19 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// What the box does that made the invite.
+// This file implements the side of the box that issued the ticket.
 
 const (
-	applicantTTL  = 30 * time.Second // a suitor that asks no more
+	applicantTTL  = 30 * time.Second // an applicant that stops asking is dropped after this time
 	maxApplicants = 16
 )
 
-// Applicant is a circle that waits for a keeper's yes.
+// Applicant is a circle that is waiting for a keeper of this circle to approve its merge.
 type Applicant struct {
 	pair.AuthenticatedBox
-	CircleName string // its name
-	Proposer   string // asks
-	// Keepers and People are what friends call them; the keepers are among the people.
+	CircleName string // name of the applicant circle
+	Proposer   string // full name of the user who proposed the merge
+	// Keepers and Users are full names. Users includes the keepers.
 	Keepers, Users []string
 	Preview        circlestate.MergePreview
 
@@ -40,7 +40,7 @@ type Applicant struct {
 	rejected bool
 }
 
-// Applicants returns the circles that wait, by their names.
+// Applicants returns the circles that are waiting for approval, sorted by name.
 func (r *Coordinator) Applicants() (list []Applicant) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -55,8 +55,9 @@ func (r *Coordinator) Applicants() (list []Applicant) {
 	return list
 }
 
-// DecideApplicant is a keeper's yes or no to the circle for which a box asks. After a no the invite stays open, for the
-// right one. pair.ErrNotPending: no such box waits.
+// DecideApplicant records that a keeper approves or rejects the circle for which a box applies.
+// After a rejection the ticket stays open for the intended circle. The error is
+// [pair.ErrNotPending] if no such box is waiting.
 func (r *Coordinator) DecideApplicant(box ident.BoxID, approve bool) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -96,7 +97,7 @@ func (r *Coordinator) serveMergeRequest(ctx context.Context, from ident.BoxID, s
 		s.Reset()
 		return
 	}
-	s.Read(make([]byte, 1)) // until the caller has taken it
+	s.Read(make([]byte, 1)) // wait until the caller has read the response
 }
 
 func (r *Coordinator) handleMergeRequest(ctx context.Context, c pair.AuthenticatedBox, q mergeRequest) (mergeResponse, error) {
@@ -120,7 +121,7 @@ func (r *Coordinator) handleMergeRequest(ctx context.Context, c pair.Authenticat
 	return a, err
 }
 
-// previewBundle tells what would become of a dowry.
+// previewBundle computes the effect of merging a bundle, without changing anything.
 func (r *Coordinator) previewBundle(d circlestate.MergeBundle) (a mergeResponse, err error) {
 	limit, err := r.accountLimit()
 	if err != nil {
@@ -141,7 +142,8 @@ func (r *Coordinator) previewBundle(d circlestate.MergeBundle) (a mergeResponse,
 	return a, err
 }
 
-// accountLimit is how many accounts the circle may have: those that are invited count, too.
+// accountLimit returns how many accounts the circle may have. Open invitations count towards the
+// limit.
 func (r *Coordinator) accountLimit() (int, error) {
 	open, err := r.cfg.Circle.Invitations()
 	return max(circle.MaxUsers-len(open), 0), err
@@ -151,7 +153,7 @@ func newApplicant(c pair.AuthenticatedBox, d circlestate.MergeBundle, proposer i
 	s := Applicant{AuthenticatedBox: c, CircleName: d.Name, Preview: o, lastSeen: time.Now()}
 	isKeeper := map[ident.AccountID]bool{}
 	for _, b := range d.Boxes {
-		body, _ := b.Change.MergeAdmitBody() // the dowry was checked
+		body, _ := b.Change.MergeAdmitBody() // the merge bundle has been validated
 		isKeeper[body.Keeper] = true
 	}
 	for _, a := range d.Accounts {
@@ -171,7 +173,8 @@ func newApplicant(c pair.AuthenticatedBox, d circlestate.MergeBundle, proposer i
 	return s
 }
 
-// queueApplicant has a suitor wait for a keeper; false when one has said no.
+// queueApplicant adds an applicant to the list that waits for a keeper's approval. It returns false
+// if a keeper has rejected the applicant.
 func (r *Coordinator) queueApplicant(s Applicant) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -187,7 +190,8 @@ func (r *Coordinator) queueApplicant(s Applicant) bool {
 	return true
 }
 
-// acceptBundle has the circle take a dowry. Where it cannot tell how that ended, it gives no answer, and is asked again.
+// acceptBundle commits a merge bundle to this circle. If the outcome is unknown, it returns an
+// error instead of a response, and the applicant retries.
 func (r *Coordinator) acceptBundle(ctx context.Context, c pair.AuthenticatedBox, d circlestate.MergeBundle, q mergeRequest) (mergeResponse, error) {
 	r.commitMu.Lock()
 	defer r.commitMu.Unlock()
@@ -198,14 +202,14 @@ func (r *Coordinator) acceptBundle(ctx context.Context, c pair.AuthenticatedBox,
 		return mergeResponse{}, err
 	}
 	if code != circlestate.Done {
-		return mergeResponse{RefusalReason: string(code)}, nil // the invite stays open, so that this can be heard again
+		return mergeResponse{RefusalReason: string(code)}, nil // the ticket stays open, so that the applicant can get this response again
 	}
 	if err := r.cfg.Circle.Inviter().MarkTicketUsed(c); err != nil {
 		r.log.Warn("invite stays open", "err", err)
 	}
 	r.log.Info("circle has come", "box", c.Box.Short())
 	if err := r.cfg.Host.ImportAddrRecords(q.AddressRecords, r.cfg.Circle.Roster().IsActive); err != nil {
-		r.log.Warn("addresses of the boxes that came", "err", err) // they call here
+		r.log.Warn("addresses of the boxes that came", "err", err) // those boxes will connect to this one
 	}
 	return mergeResponse{}, r.storeVaultValues(ctx, d, q.VaultValues)
 }
@@ -219,19 +223,20 @@ func (r *Coordinator) commitBundle(ctx context.Context, c pair.AuthenticatedBox,
 		return circlestate.Done, nil
 	}
 	parts, merge, drop := d.Commands(r.cfg.Key, c.TicketID, limit)
-	for _, part := range parts { // one that is refused is missing, which the Marry says for good
+	for _, part := range parts { // a rejected part is missing, so the merge command fails permanently
 		if _, err := r.cfg.Node.ProposeCommand(ctx, part); err != nil {
 			return "", err
 		}
 	}
 	out, err := r.cfg.Node.ProposeCommand(ctx, merge)
 	if err == nil {
-		_, err = r.cfg.Node.ProposeCommand(ctx, drop) // after a refusal, or a second try
+		_, err = r.cfg.Node.ProposeCommand(ctx, drop) // removes the parts after a rejection or a retry
 	}
 	return out.Code, err
 }
 
-// storeVaultValues keeps the values of the people who came, unless they have their own here.
+// storeVaultValues stores the vault values of the merged users. It skips the values that already
+// exist in this circle.
 func (r *Coordinator) storeVaultValues(ctx context.Context, d circlestate.MergeBundle, values map[string][]byte) error {
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		merged := slices.ContainsFunc(d.Accounts, func(a circlestate.Account) bool { return a.ID == vaultValueOwner(name) && !a.Removed })
@@ -240,7 +245,7 @@ func (r *Coordinator) storeVaultValues(ctx context.Context, d circlestate.MergeB
 		}
 		err := r.cfg.Vault.Put(ctx, name, values[name])
 		if errors.Is(err, raftnode.ErrPartitioned) || errors.Is(err, raftnode.ErrCommitTimeout) || ctx.Err() != nil {
-			return cmp.Or(err, ctx.Err()) // they are handed over again
+			return cmp.Or(err, ctx.Err()) // the applicant sends the values again
 		}
 		if err != nil {
 			r.log.Warn("a sealed value stays behind", "name", name, "err", err)

@@ -14,10 +14,11 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// What the keepers of the circle that comes decide.
+// This file implements the decisions of the keepers of the applicant circle.
 
-// Preview tells what would happen if this circle joined the one of an invite. Nothing is changed; the
-// inviter's box learns the names of this circle's people. Errors: *Hitch, *pair.RefusalError, those of ticket.Parse.
+// Preview reports what would happen if this circle merged into the circle that issued a ticket. It
+// changes nothing, but the inviter learns the names of this circle's users. The errors are
+// [*RefusedError], [*pair.RefusalError] and those of [ticket.Parse].
 func (r *Coordinator) Preview(ctx context.Context, ticketText string) (circlestate.MergePreview, error) {
 	t, err := ticket.Parse(ticketText)
 	if err != nil {
@@ -35,14 +36,15 @@ func (r *Coordinator) Preview(ctx context.Context, ticketText string) (circlesta
 	}
 	r.log.Info("inviter does not answer", "err", err)
 	if errors.Is(err, errRequestNotAccepted) {
-		if _, err := pair.PreviewTicket(ctx, j); err == nil { // it answers what every release does
+		if _, err := pair.PreviewTicket(ctx, j); err == nil { // the inviter answers a request that every release supports
 			return circlestate.MergePreview{}, &RefusedError{Reason: ReasonRemoteOutdated}
 		}
 	}
 	return circlestate.MergePreview{}, &RefusedError{Reason: ReasonInviterOffline}
 }
 
-// bundleForTicket returns the records of this circle, unless it is known here that it cannot follow an invite.
+// bundleForTicket returns the merge bundle of this circle. It returns an error if the local state
+// already shows that the circle cannot use the ticket.
 func (r *Coordinator) bundleForTicket(t ticket.Ticket) (d circlestate.MergeBundle, err error) {
 	err = r.readState(func(v circlestate.View) error {
 		switch e, _ := v.PendingMerge(); {
@@ -62,8 +64,10 @@ func (r *Coordinator) bundleForTicket(t ticket.Ticket) (d circlestate.MergeBundl
 	return d, err
 }
 
-// Propose has this circle ask to join the one of an invite, by the word of a keeper, who agrees for their own boxes.
-// From then on it goes on by itself; see Standing. Errors: those of Look and of circle.Circle.
+// Propose applies, on behalf of a keeper, to merge this circle into the circle that issued a
+// ticket. The keeper thereby consents for their own boxes. The merge then proceeds in the
+// background; see [Coordinator.Status]. The errors are those of [Coordinator.Preview] and of
+// [circle.Circle].
 func (r *Coordinator) Propose(ctx context.Context, ticketText, keeper, password string) error {
 	who, key, err := r.openKeeperKey(ctx, keeper, password)
 	if err != nil {
@@ -73,26 +77,27 @@ func (r *Coordinator) Propose(ctx context.Context, ticketText, keeper, password 
 	if err != nil {
 		return err
 	}
-	t, _ := ticket.Parse(ticketText) // Look has
+	t, _ := ticket.Parse(ticketText) // Preview has already parsed the ticket
 	signed := preview.SignAdmissions(r.cfg.Circle.Roster(), key, r.cfg.Node.AgreedTime().UnixMilli())
 	return r.proposeStep(ctx, circlestate.UpdatePendingMerge{Step: circlestate.MergeStepBegin, Ticket: t.Text(), Preview: &preview, Account: who, SignedAdmissions: signed})
 }
 
-// Agree has a keeper agree, for all their boxes, that the circle joins the one that is named.
+// Agree records a keeper's consent, for all their boxes, to merging this circle into the circle
+// with the given ID.
 func (r *Coordinator) Agree(ctx context.Context, into ident.CircleID, keeper, password string) error {
 	e, members := r.pendingMerge()
 	if !e.IsActive() || e.Preview.Circle != into {
 		return &RefusedError{Reason: ReasonNotPending}
 	}
 	_, key, err := r.openKeeperKey(ctx, keeper, password)
-	if err != nil || e.FrozenAt != 0 { // all have agreed
+	if err != nil || e.FrozenAt != 0 { // the state is frozen only after all keepers have agreed
 		return err
 	}
 	signed := e.Preview.SignAdmissions(members, key, r.cfg.Node.AgreedTime().UnixMilli())
 	return r.proposeStep(ctx, circlestate.UpdatePendingMerge{Step: circlestate.MergeStepConsent, Ticket: e.Ticket, SignedAdmissions: signed})
 }
 
-// openKeeperKey opens the key by which an account keeps a box.
+// openKeeperKey decrypts the key of an account, and checks that the roster has it as a keeper key.
 func (r *Coordinator) openKeeperKey(ctx context.Context, login, password string) (ident.AccountID, ident.Key, error) {
 	acc, err := r.cfg.Circle.Account(login)
 	if err != nil {
@@ -109,11 +114,12 @@ func (r *Coordinator) openKeeperKey(ctx context.Context, login, password string)
 	return acc.ID, key, err
 }
 
-// stallTimeout is for how long closed records wait for the other circle, before a keeper may open them again.
+// stallTimeout is how long a frozen circle state waits for the other circle before a keeper may
+// unfreeze it.
 const stallTimeout = 10 * time.Minute
 
-// Cancel has a keeper say no; one is enough. While the records are handed over it is ReasonTooLateToCancel, unless the other
-// circle has not been heard of for long.
+// Cancel cancels the pending merge. One keeper is enough for that. During the transfer of the merge
+// bundle it fails with [ReasonTooLateToCancel], unless the transfer is stalled.
 func (r *Coordinator) Cancel(ctx context.Context, keeper ident.AccountID) error {
 	e, members := r.pendingMerge()
 	if _, isKeeper := members.KeeperKey(keeper); !isKeeper {
@@ -132,6 +138,8 @@ func (r *Coordinator) Cancel(ctx context.Context, keeper ident.AccountID) error 
 	return err
 }
 
+// isStalled reports whether the circle state is frozen and either the transferring box is offline
+// or [stallTimeout] has passed.
 func (r *Coordinator) isStalled(e circlestate.PendingMerge) bool {
 	return e.FrozenAt != 0 && (r.isApplicantLost() || r.cfg.Node.AgreedTime().Sub(time.UnixMilli(e.FrozenAt)).Abs() > stallTimeout)
 }

@@ -10,17 +10,18 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// PreviewText is what people read before their circle joins another one, in whole sentences.
+// PreviewText is the text, in full sentences, that users read before their circle merges into
+// another one.
 type PreviewText struct {
 	Heading        string   `json:"head"`
-	TargetCircle   string   `json:"there"`            // whom they join
-	Effects        []string `json:"happens"`          // what comes along, and who can read it
-	NameChanges    []string `json:"names,omitempty"`  // that change
-	NotTransferred []string `json:"behind,omitempty"` // what cannot come along
-	OtherApprovers string   `json:"asked,omitempty"`  // who else has to agree
+	TargetCircle   string   `json:"there"`            // describes the circle that they join
+	Effects        []string `json:"happens"`          // what is transferred, and who can read it
+	NameChanges    []string `json:"names,omitempty"`  // the names that change
+	NotTransferred []string `json:"behind,omitempty"` // what cannot be transferred
+	OtherApprovers string   `json:"asked,omitempty"`  // the other keepers who have to agree
 }
 
-// DescribePreview tells what an outlook means for this circle, to one of its people.
+// DescribePreview explains to the user reader what a merge preview means for this circle.
 func (r *Coordinator) DescribePreview(w *i18n.Translator, o circlestate.MergePreview, reader ident.AccountID) (b PreviewText, err error) {
 	err = r.readState(func(v circlestate.View) error {
 		mine := v.Roster()
@@ -47,7 +48,8 @@ func (r *Coordinator) DescribePreview(w *i18n.Translator, o circlestate.MergePre
 	return b, err
 }
 
-// reunionLines say what it means that the two were one circle before, if they were.
+// reunionLines explains the consequences if the two circles were one circle before a split. It
+// returns nil if they were not.
 func reunionLines(w *i18n.Translator, o circlestate.MergePreview) []string {
 	if o.CommonSpaceCount == 0 {
 		return nil
@@ -91,7 +93,7 @@ func renameLines(w *i18n.Translator, mine *roster.State, o circlestate.MergePrev
 	return lines
 }
 
-// notTransferredLines names what this circle has that cannot come along.
+// notTransferredLines lists what this circle has that the merge cannot transfer.
 func (r *Coordinator) notTransferredLines(w *i18n.Translator, v circlestate.View, users []circlestate.Account) (lines []string) {
 	name := r.cfg.PublicName()
 	if name != "" {
@@ -109,7 +111,8 @@ func (r *Coordinator) notTransferredLines(w *i18n.Translator, v circlestate.View
 	return append(lines, w.Translate("marry.left.rest"))
 }
 
-// Describe tells a keeper who asks to come: a heading, and sentences.
+// Describe describes the applicant to a keeper of the inviting circle. It returns a heading and a
+// list of sentences.
 func (s Applicant) Describe(w *i18n.Translator) (heading string, lines []string) {
 	var houses []string
 	for _, b := range s.Preview.Boxes {
@@ -128,12 +131,13 @@ func (s Applicant) Describe(w *i18n.Translator) (heading string, lines []string)
 	return w.Translate("marry.suitor", "theirs", s.CircleName), append(lines, reunionLines(w, s.Preview)...)
 }
 
-// DescribeStatus says how it stands, to one of the circle's people: a heading, and sentences. Both are empty while Single.
+// DescribeStatus describes the status of a merge to the user reader. It returns a heading and a
+// list of sentences, which are both empty in [StageNone].
 func (r *Coordinator) DescribeStatus(w *i18n.Translator, s Status, reader ident.AccountID) (heading string, lines []string) {
 	if b := s.PendingRejoin; b != nil {
 		return w.Translate("marry.behind", "theirs", b.Circle), []string{w.Translate("marry.behind.text", "place", w.FormatPlace(b.Box, b.House))}
 	}
-	_ = r.readState(func(v circlestate.View) error { // without a circle it is Single
+	_ = r.readState(func(v circlestate.View) error { // a box without a circle is in StageNone
 		heading, lines = r.describeStage(w, v, s, reader)
 		return nil
 	})
@@ -181,9 +185,10 @@ func (r *Coordinator) describeStage(w *i18n.Translator, v circlestate.View, s St
 	return w.Translate("marry.head", names...), lines
 }
 
-// RecentLoginChange returns the login name that a person got lately because theirs was taken; false if they did not.
+// RecentLoginChange returns the new login name that a user got in a recent merge because the old
+// one was taken. It returns false if the user's login did not change.
 func (r *Coordinator) RecentLoginChange(who ident.AccountID) (l circlestate.RenamedLogin, ok bool) {
-	_ = r.readState(func(v circlestate.View) error { // without a circle nobody did
+	_ = r.readState(func(v circlestate.View) error { // without a circle no login has changed
 		for _, m := range v.CompletedMerges() {
 			if i := slices.IndexFunc(m.RenamedLogins, func(l circlestate.RenamedLogin) bool { return l.Account == who }); i >= 0 && r.isRecent(m.Time) {
 				l, ok = m.RenamedLogins[i], true

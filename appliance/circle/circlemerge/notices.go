@@ -7,23 +7,26 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// UserNotice is what the marriages of late mean for one person, beside a RecentLoginChange.
+// UserNotice describes how recent merges affect one user, apart from the result of
+// [Coordinator.RecentLoginChange].
 type UserNotice struct {
-	// FilesReunited says that they have files which both sides of a parting had, and which were put together.
+	// FilesReunited means that the user has files that both sides of a circle split had, and that
+	// the merge combined them.
 	FilesReunited bool
-	// LoginConflicts came with this person's login name.
+	// LoginConflicts are the users who had this user's login name in the other circle.
 	LoginConflicts []LoginConflict
 }
 
-// LoginConflict is somebody whose login name was taken, and the circle with which they came.
+// LoginConflict is a user whose login name was already taken in a merge, with the name of the
+// circle that they came from.
 type LoginConflict struct {
 	circlestate.RenamedLogin
 	Circle string
 }
 
-// NoticeFor returns that, at a box of either circle.
+// NoticeFor returns how recent merges affect a user. It works on the boxes of both former circles.
 func (r *Coordinator) NoticeFor(user ident.AccountID) (n UserNotice) {
-	_ = r.readState(func(v circlestate.View) error { // without a circle there is none
+	_ = r.readState(func(v circlestate.View) error { // a box without a circle has no merges
 		for _, m := range v.CompletedMerges() {
 			if !r.isRecent(m.Time) {
 				continue

@@ -9,49 +9,54 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Stage is how far a circle has come on its way into another. The texts are sent to programs and never change.
+// Stage says how far the merge of a circle into another one has progressed. The values are sent to
+// clients and must not change.
 type Stage string
 
-// The stages.
+// The stages of a merge.
 const (
-	StageNone             Stage = ""         // it has not asked, or that is long ago
-	StageAwaitingApproval Stage = "asking"   // a keeper of the other circle has to say yes
-	StageAwaitingConsent  Stage = "agreeing" // keepers of this one have to
-	StageTransferring     Stage = "moving"   // the records are handed over, and the boxes follow
-	StageCancelled        Stage = "off"      // it was called off lately
-	StageMerged           Stage = "married"  // this box came into its circle lately
+	StageNone             Stage = ""         // no merge is pending, and none ended recently
+	StageAwaitingApproval Stage = "asking"   // a keeper of the inviting circle has to approve
+	StageAwaitingConsent  Stage = "agreeing" // keepers of this circle have to agree
+	StageTransferring     Stage = "moving"   // the merge bundle is being transferred, and the boxes are moving
+	StageCancelled        Stage = "off"      // the merge was cancelled recently
+	StageMerged           Stage = "married"  // this box was merged into its circle recently
 )
 
-// recentPeriod is for how long the end of an engagement is told.
+// recentPeriod is how long a completed or cancelled merge is reported.
 const recentPeriod = 7 * 24 * time.Hour
 
-// Status is what a box knows of it.
+// Status is what a box knows about the merge of its circle.
 type Status struct {
 	Stage Stage
-	// PendingMerge is zero while Single or Married.
-	PendingMerge    circlestate.PendingMerge
+	// PendingMerge is zero in [StageNone] and [StageMerged].
+	PendingMerge circlestate.PendingMerge
+	// AwaitingConsent lists the boxes whose keepers have not agreed yet.
 	AwaitingConsent []roster.Box
-	// VerificationWords are those that the inviter shows; only the box that talks with it has them.
+	// VerificationWords are the words that the inviter shows too. Only the box that communicates
+	// with the inviter has them.
 	VerificationWords []pair.VerificationWord
-	// InviterOffline says that the inviter was not in reach at the last try; Stuck, that a keeper may call it off although Moving.
+	// InviterOffline means that the last request to the inviter failed. Stalled means that a keeper
+	// may cancel the merge although it is in [StageTransferring].
 	InviterOffline, Stalled bool
-	// Refusal says why it is Off.
+	// Refusal is the reason for [StageCancelled].
 	Refusal *RefusedError
-	// CompletedMerge is set while Married.
+	// CompletedMerge is set in [StageMerged].
 	CompletedMerge circlestate.CompletedMerge
-	// PendingRejoin is set at a box that was given up before it could follow.
+	// PendingRejoin is set if this box was declared lost before it could move to the other circle.
 	PendingRejoin *PendingRejoin
 }
 
-// PendingRejoin says that the circle of this box has joined another one, which has given the box up since.
+// PendingRejoin means that the circle of this box has merged into another circle, which has since
+// declared this box lost.
 type PendingRejoin struct {
 	Circle     string
-	Box, House string // where a keeper has to let it in
+	Box, House string // where a keeper has to approve the rejoin
 }
 
-// Status tells how it stands.
+// Status returns the status of the current or most recent merge.
 func (r *Coordinator) Status() (s Status) {
-	_ = r.readState(func(v circlestate.View) error { // without a circle it is Single
+	_ = r.readState(func(v circlestate.View) error { // a box without a circle is in StageNone
 		for _, m := range v.CompletedMerges() {
 			if slices.Contains(m.Boxes, r.self) && r.isRecent(m.Time) {
 				s = Status{Stage: StageMerged, CompletedMerge: m}
@@ -70,7 +75,7 @@ func (r *Coordinator) Status() (s Status) {
 	if t := r.lastContact; t.attempt == attemptOf(s.PendingMerge) {
 		s.VerificationWords, s.InviterOffline = t.verificationWords, t.offline
 		if s.Stage == StageCancelled && t.refusal != nil && t.refusal.Reason == s.Refusal.Reason {
-			s.Refusal = t.refusal // it names boxes
+			s.Refusal = t.refusal // this error also lists the outdated boxes
 		}
 	}
 	s.PendingRejoin = r.pendingRejoin

@@ -12,7 +12,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// splitProtocol is between boxes that were in one circle. It is all that two sides still say to each other.
+// splitProtocol is used between boxes that were in the same circle before a split. It is the only
+// communication that remains between the two sides.
 const splitProtocol = "/redhen/parting/1"
 
 const (
@@ -21,22 +22,25 @@ const (
 	requestTimeout  = 15 * time.Second
 )
 
-// splitRequest asks a box that went with this one what has become of it; with Choice it tells the other side of one.
+// splitRequest asks a box that split off together with this one whether it has created a new
+// circle. If Choice is set, it instead informs the other side of a user's choice.
 type splitRequest struct {
-	Circle ident.CircleID `cbor:"1,keyasint"` // the asker's
+	Circle ident.CircleID `cbor:"1,keyasint"` // the requester's circle
 	Choice *sideChoice    `cbor:"2,keyasint,omitempty"`
 }
 
-// splitResponse answers it.
+// splitResponse is the response to a [splitRequest].
 type splitResponse struct {
-	// The box has a circle of its own, of a name, in which the asker has a number and these are the members.
+	// CircleName, Replica and Boxes are set if the box has created a new circle that includes the
+	// requester. They hold the name of that circle, the requester's replica ID in it, and its
+	// members.
 	CircleName string          `cbor:"1,keyasint,omitempty"`
 	Replica    ident.ReplicaID `cbor:"2,keyasint,omitempty"`
 	Boxes      []ident.BoxID   `cbor:"3,keyasint,omitempty"`
 
-	RequesterExcluded bool `cbor:"4,keyasint,omitempty"` // it has one without the asker
-	CreatingCircle    bool `cbor:"5,keyasint,omitempty"` // it is about to begin one
-	ChoiceRecorded    bool `cbor:"6,keyasint,omitempty"` // its circle has the choice, or a later one
+	RequesterExcluded bool `cbor:"4,keyasint,omitempty"` // the box has created a circle without the requester
+	CreatingCircle    bool `cbor:"5,keyasint,omitempty"` // the box is about to create a circle
+	ChoiceRecorded    bool `cbor:"6,keyasint,omitempty"` // the box's circle has recorded this choice or a later one
 }
 
 func (r splitResponse) successorAt(b BoxInfo) *SuccessorCircle {
@@ -47,7 +51,7 @@ func (p *Manager) sendRequest(ctx context.Context, box ident.BoxID, c splitReque
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	c.Circle = p.cfg.Circle.LatestRoster().Circle()
-	if err := p.cfg.Host.ConnectDeparted(ctx, box); err != nil && !errors.Is(err, p2p.ErrNotMember) { // who went along is called like a member
+	if err := p.cfg.Host.ConnectDeparted(ctx, box); err != nil && !errors.Is(err, p2p.ErrNotMember) { // a box that split off with this one is reached like a member
 		return r, err
 	}
 	s, err := p.cfg.Host.Open(ctx, box, splitProtocol)
@@ -95,10 +99,10 @@ func (p *Manager) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
 	}
 }
 
-// successorStatus tells a box of the circle that was left whether this one has begun another.
+// successorStatus tells a box of the former circle whether this box has created a new circle.
 func (p *Manager) successorStatus(from ident.BoxID, oldCircle ident.CircleID) (r splitResponse, err error) {
 	p.mu.Lock()
-	r.CreatingCircle = p.creatingCircle // before the directory is read: a beginning shows in one of them
+	r.CreatingCircle = p.creatingCircle // read before the circle state, so that a new circle shows in at least one of the two
 	p.mu.Unlock()
 	err = p.readState(func(v circlestate.View) error {
 		mine := v.Roster()

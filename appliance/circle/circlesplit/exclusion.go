@@ -15,30 +15,37 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Exclusion is what a box knows that has parted from its circle, or was called stolen.
+// Exclusion describes the situation of a box that has split off from its circle or was declared
+// stolen.
 type Exclusion struct {
-	CircleName string // the one that it is out of
+	CircleName string // name of the former circle
 	Stolen     bool
 	Since      time.Time
-	// Voluntary says that its keeper signed. By are all who did; none where the box has only heard of it.
+	// Voluntary means that the keeper of this box signed the split. SignedBy lists all signers. It
+	// is empty if the box has only learned of the change from other boxes.
 	Voluntary bool
 	SignedBy  []status.User
-	// RemainingBoxes are the boxes of that circle, With those that parted together with this one.
+	// RemainingBoxes are the members of the former circle. Companions are the boxes that split off
+	// together with this one.
 	RemainingBoxes, Companions BoxList
-	// Successor is the circle that one of these has begun for this box, too; nil: none is known.
+	// Successor is the new circle, including this box, that one of the companions has created. It
+	// is nil if none is known.
 	Successor *SuccessorCircle
 }
 
-// SuccessorCircle is a circle that counts this box already.
+// SuccessorCircle is a new circle that another box has created after a split and that already
+// counts this box as a member.
 type SuccessorCircle struct {
-	Name       string
+	Name string
+	// ReportedBy is the box that reported the circle.
 	ReportedBy BoxInfo
 
 	replica ident.ReplicaID
 	boxes   []ident.BoxID
 }
 
-// Exclusion tells whether this box is out, nil when it is not.
+// Exclusion describes the exclusion of this box from its circle. It returns nil if the box is not
+// excluded.
 func (p *Manager) Exclusion() *Exclusion {
 	r := p.cfg.Circle.LatestRoster()
 	self, _ := r.Box(p.self)
@@ -47,7 +54,7 @@ func (p *Manager) Exclusion() *Exclusion {
 	}
 	out := &Exclusion{CircleName: r.Name(), Stolen: self.Status == roster.StatusStolen, Since: time.UnixMilli(self.Until), Voluntary: self.LeftVoluntarily}
 	out.RemainingBoxes, out.Companions = newBoxList(r, r.Members()), newBoxList(r, circle.SplitCompanions(r, p.self))
-	_ = p.readState(func(v circlestate.View) error { // it is said without names then
+	_ = p.readState(func(v circlestate.View) error { // after an error the signers are left out
 		for _, c := range v.RosterChanges(self.Rev-1, 1) {
 			out.SignedBy = changeSigners(v, c)
 		}
@@ -70,15 +77,15 @@ func changeSigners(v circlestate.View, c roster.Change) (list []status.User) {
 	return list
 }
 
-// SpaceInfo is a space in which a person has a right.
+// SpaceInfo describes a space to which a user has access, and where its replicas are.
 type SpaceInfo struct {
-	Name            string  // in addresses
-	Title           string  // empty for their own files
-	HasLocalReplica bool    // this box has a copy
-	OtherHolders    BoxList // the other boxes that were to hold it
+	Name            string  // the name used in URLs
+	Title           string  // empty for the user's personal files
+	HasLocalReplica bool    // this box has a replica
+	OtherHolders    BoxList // the other boxes in the space's placement
 }
 
-// UserSpaces returns what a person has, their own files first.
+// UserSpaces returns the spaces to which a user has access. The user's personal space comes first.
 func (p *Manager) UserSpaces(ctx context.Context, user ident.AccountID) (list []SpaceInfo, err error) {
 	held, err := p.localReplicas(ctx)
 	if err != nil {
@@ -99,7 +106,9 @@ func (p *Manager) UserSpaces(ctx context.Context, user ident.AccountID) (list []
 	return list, err
 }
 
-// DataCoverage returns whose own files this box lacks, and of whom it has something that no other box was to hold.
+// DataCoverage returns two lists of users. The personal files of the users in missing are neither
+// on this box nor placed on one of its companions. The users in onlyHere own a space that this box
+// holds and that was placed on no other box.
 func (p *Manager) DataCoverage(ctx context.Context) (missing, onlyHere []status.User, err error) {
 	held, err := p.localReplicas(ctx)
 	if err != nil {
@@ -126,6 +135,7 @@ func (p *Manager) DataCoverage(ctx context.Context) (missing, onlyHere []status.
 	return missing, onlyHere, err
 }
 
+// localReplicas reports for each shard whether this box has a replica with data.
 func (p *Manager) localReplicas(ctx context.Context) (map[ident.ShardID]bool, error) {
 	st, err := p.cfg.Node.Status(ctx)
 	held := map[ident.ShardID]bool{}
@@ -135,9 +145,12 @@ func (p *Manager) localReplicas(ctx context.Context) (map[ident.ShardID]bool, er
 	return held, err
 }
 
-// ContinueAsNewCircle has the keeper of a box that is out begin a circle of a name with all that is here, and with those of Exclusion.Companions
-// that with names. Where one of these has begun one already, the box moves into that: then it returns that circle, and
-// the box starts anew.
+// ContinueAsNewCircle lets the keeper of an excluded box create a new circle with the given name
+// from all data on this box. The circle includes those of [Exclusion.Companions] that are listed in
+// with.
+//
+// If one of those boxes has already created a circle, this box moves into that circle instead.
+// ContinueAsNewCircle then returns that circle, and the node restarts.
 func (p *Manager) ContinueAsNewCircle(ctx context.Context, name string, with []ident.BoxID, keeper, password string) (*SuccessorCircle, error) {
 	key, err := p.openKeeperKey(ctx, keeper, password)
 	if err != nil {
@@ -162,7 +175,8 @@ func (p *Manager) ContinueAsNewCircle(ctx context.Context, name string, with []i
 	return nil, p.createCircle(ctx, roster.NormalizeName(name), companions, key)
 }
 
-// openKeeperKey opens the key of this box's keeper.
+// openKeeperKey decrypts the key of this box's keeper. It returns [circle.ErrNotKeeper] for any
+// other account.
 func (p *Manager) openKeeperKey(ctx context.Context, keeper, password string) (ident.Key, error) {
 	acc, err := p.cfg.Circle.Account(keeper)
 	if err != nil {
@@ -180,7 +194,9 @@ func (p *Manager) setCreating(creating bool) {
 	p.creatingCircle = creating
 }
 
-// checkCompanions makes sure that no box is counted in two circles: each that is to go along must say that it begins none.
+// checkCompanions ensures that no box becomes a member of two circles. Every box that is to be
+// included must confirm that it is not creating a circle itself. If a box has already created a
+// circle that includes this one, checkCompanions returns that circle.
 func (p *Manager) checkCompanions(ctx context.Context, companions BoxList) (_ *SuccessorCircle, err error) {
 	for _, b := range companions {
 		switch r, reqErr := p.sendRequest(ctx, b.ID, splitRequest{}); {
@@ -221,8 +237,9 @@ func (p *Manager) createCircle(ctx context.Context, name string, companions BoxL
 	return err
 }
 
-// followCompanions asks those that parted with this box whether they have begun a circle. The box follows by itself
-// where its keeper has said so: by signing that they go together, or by beginning it at another box.
+// followCompanions asks the boxes that split off together with this one whether they have created a
+// circle. This box moves into that circle automatically if its keeper has consented, either by
+// signing the split or by creating the circle on another of their boxes.
 func (p *Manager) followCompanions(ctx context.Context, out *Exclusion) (err error) {
 	self, _ := p.cfg.Circle.LatestRoster().Box(p.self)
 	for _, b := range out.Companions {

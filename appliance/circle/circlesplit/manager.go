@@ -1,6 +1,11 @@
-// Package circlesplit is how one circle becomes two, and blames nobody: keepers sign that boxes go their own
-// way; a box that is out goes on as a circle of its own, alone or with those that went with it; and each
-// person chooses a side, or both. DESIGN.md has the rules.
+// Package circlesplit splits one circle into two, without treating either side as lost or stolen.
+//
+// Keepers sign a petition, which is a pending change of the roster (the chain of signed membership
+// changes), that some boxes leave. A box that has left is excluded from the circle. It can continue
+// as a new circle, alone or with the boxes that left with it, which are called its companions. Each
+// user then chooses one side or stays on both.
+//
+// DESIGN.md has the rules.
 package circlesplit
 
 import (
@@ -23,7 +28,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Node is what partings need of the box's node; *raftnode.Node is one.
+// Node is the part of the box's Raft node that this package uses. [*raftnode.Node] implements it.
 type Node interface {
 	ViewCircleState(fn func(circlestate.View) error) error
 	ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
@@ -33,16 +38,16 @@ type Node interface {
 	Partitioned() bool
 }
 
-// Host is what they need of its links; *p2p.Host is one.
+// Host is the part of the box's network host that this package uses. [*p2p.Host] implements it.
 type Host interface {
 	Open(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error)
 	ConnectDeparted(ctx context.Context, to ident.BoxID) error
 	Handle(protocol string, user p2p.Access, fn func(ctx context.Context, from ident.BoxID, s p2p.Stream))
 }
 
-// Circle knows the people; *circle.Circle does.
+// Circle looks up boxes, accounts and keeper keys. [*circle.Circle] implements it.
 type Circle interface {
-	// LatestRoster is the roster with what other boxes have told of it.
+	// LatestRoster returns the roster including the changes that other boxes have reported.
 	LatestRoster() *roster.State
 	FindBox(name string) (roster.Box, error)
 	Account(login string) (circlestate.Account, error)
@@ -55,31 +60,32 @@ var (
 	_ Circle = (*circle.Circle)(nil)
 )
 
-// Config is what Partings stand on. All is needed.
+// Config holds the dependencies of a [Manager]. All fields are required.
 type Config struct {
 	Key            ident.Key
 	Node           Node
 	Host           Host
 	Circle         Circle
 	Status         status.Reporter
-	SupportedLevel func() uint64    // the level of formats that this box is sure to read
-	Now            func() time.Time // as other boxes share it
+	SupportedLevel func() uint64    // returns the format level that this box is certain to read
+	Now            func() time.Time // the clock shared with other boxes
 	Logger         *slog.Logger
 }
 
-// Manager is one box's part in them. It is safe for concurrent use.
+// Manager runs one box's part of a circle split. It is safe for concurrent use.
 type Manager struct {
 	cfg  Config
 	self ident.BoxID
 
-	transitionMu sync.Mutex // held while this box begins a circle, or moves into one
+	transitionMu sync.Mutex // held while this box creates a circle or moves into one
 
-	mu             sync.Mutex // guards what follows
-	creatingCircle bool       // ContinueAsNewCircle has asked the others, or is about to
+	mu             sync.Mutex // guards the fields below
+	creatingCircle bool       // ContinueAsNewCircle has queried the companions or is about to
 	successor      *SuccessorCircle
 }
 
-// New returns Partings that answer other boxes at once, and do their own work while Run runs.
+// New returns a Manager. It serves requests from other boxes immediately, but it does its
+// background work only while [Manager.Run] is running.
 func New(cfg Config) *Manager {
 	p := &Manager{cfg: cfg, self: cfg.Key.BoxID()}
 	cfg.Host.Handle(splitProtocol, p2p.AllowDeparted, p.serve)
@@ -91,7 +97,9 @@ const (
 	commitTimeout = 10 * time.Second
 )
 
-// Run follows those who went with this box, tells the other side what people chose, and counts their days, until ctx ends.
+// Run does the background work after a split until ctx is done. On an excluded box it follows the
+// companions into their new circle. On other boxes it sends the users' choices to the other side
+// and counts the waiting period of the users who leave this side.
 func (p *Manager) Run(ctx context.Context) error {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
@@ -115,26 +123,27 @@ func (p *Manager) Run(ctx context.Context) error {
 	}
 }
 
-// RefusedError says why nothing was changed.
+// RefusedError says why an operation was refused. Nothing has been changed.
 type RefusedError struct {
-	messageKey string // of its words
+	messageKey string // selects the translated message
 	args       []any
 }
 
 func refuse(key string, args ...any) error { return &RefusedError{key, args} }
 
-// Code names it for programs, and never changes.
+// Code returns a stable code for clients.
 func (r *RefusedError) Code() string { return strings.TrimPrefix(r.messageKey, "part.no.") }
 
-// Translate says what happened, and the one thing to do.
+// Translate tells a user what happened and what to do next.
 func (r *RefusedError) Translate(w *i18n.Translator) string {
 	return w.Translate(r.messageKey, r.args...)
 }
 
-// Error is the same in English.
+// Error returns the message in English.
 func (r *RefusedError) Error() string { return r.Translate(i18n.English()) }
 
-// readState reads the directory of a box that is in a circle.
+// readState calls fn with a view of the circle state. It returns [circle.ErrNoCircle] if this box
+// is not in a circle.
 func (p *Manager) readState(fn func(circlestate.View) error) error {
 	return p.cfg.Node.ViewCircleState(func(v circlestate.View) error {
 		if v.Roster() == nil {
@@ -144,7 +153,8 @@ func (p *Manager) readState(fn func(circlestate.View) error) error {
 	})
 }
 
-// propose has the circle decide, and turns a refusal into an error.
+// propose proposes a command and waits for it to commit. A rejection is returned as a
+// [*circle.RefusedError].
 func (p *Manager) propose(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error) {
 	if p.Exclusion() != nil {
 		return circlestate.Outcome{}, circle.ErrExcluded
@@ -161,14 +171,14 @@ func (p *Manager) propose(ctx context.Context, c circlestate.Command) (circlesta
 	return out, err
 }
 
-// BoxInfo is a box as people name it.
+// BoxInfo identifies a box, with the names that users know it by and its keeper.
 type BoxInfo struct {
 	ID         ident.BoxID
 	Box, House string
 	Keeper     ident.AccountID
 }
 
-// BoxList are several.
+// BoxList is a list of boxes.
 type BoxList []BoxInfo
 
 func newBoxList(r *roster.State, boxes []roster.Box) (list BoxList) {
@@ -180,7 +190,7 @@ func newBoxList(r *roster.State, boxes []roster.Box) (list BoxList) {
 	return list
 }
 
-// Translate names their houses, each once.
+// Translate formats the houses of the boxes as a list in a sentence. Each house appears once.
 func (ps BoxList) Translate(w *i18n.Translator) string {
 	var houses []string
 	for _, p := range ps {
@@ -189,17 +199,17 @@ func (ps BoxList) Translate(w *i18n.Translator) string {
 	return w.JoinList(slices.Compact(houses))
 }
 
-// Contains reports whether a box is among them.
+// Contains reports whether the list contains a box.
 func (ps BoxList) Contains(box ident.BoxID) bool {
 	return slices.ContainsFunc(ps, func(p BoxInfo) bool { return p.ID == box })
 }
 
-// HasKeeper reports whether a person keeps one of them.
+// HasKeeper reports whether a user is the keeper of one of the boxes.
 func (ps BoxList) HasKeeper(user ident.AccountID) bool {
 	return slices.ContainsFunc(ps, func(p BoxInfo) bool { return p.Keeper == user })
 }
 
-// rosterRefs names boxes as a change of the roster does.
+// rosterRefs returns the boxes in the form in which a roster change refers to them.
 func (ps BoxList) rosterRefs(r *roster.State) (list []roster.BoxRevision) {
 	for _, p := range ps {
 		b, _ := r.Box(p.ID)
@@ -209,7 +219,7 @@ func (ps BoxList) rosterRefs(r *roster.State) (list []roster.BoxRevision) {
 	return list
 }
 
-// filterBoxes returns the boxes of a roster, members or not, of which something holds.
+// filterBoxes returns the current and former members of a roster for which match returns true.
 func filterBoxes(r *roster.State, match func(roster.Box) bool) BoxList {
 	return newBoxList(r, slices.DeleteFunc(r.Boxes(), func(b roster.Box) bool { return !match(b) }))
 }

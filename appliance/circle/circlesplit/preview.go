@@ -15,41 +15,44 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Preview is what a keeper should know before they sign that boxes go their own way.
+// Preview is what a keeper should know before signing that boxes split off from the circle.
 type Preview struct {
 	Leaving, Staying BoxList
-	// Voluntary says that the keeper is one of those who go; then all of these sign. Else the others do.
+	// Voluntary means that the keeper owns one of the leaving boxes. In that case all keepers of
+	// the leaving boxes must sign. Otherwise the other keepers sign.
 	Voluntary bool
-	// Signed are the keepers who have, Asked those who may, and Needs is how many of these must.
+	// Signed lists the keepers who have signed. PendingSigners lists those who may still sign, and
+	// SignaturesNeeded is how many of them must.
 	Signed           []status.User
 	PendingSigners   []status.User
 	SignaturesNeeded int
-	// SignersWithoutKey are those of Asked who cannot sign since a new password.
+	// SignersWithoutKey lists the pending signers who cannot sign because they lost their keeper
+	// key in a password reset.
 	SignersWithoutKey []status.User
-	// OnlyLeaving and OnlyStaying are the people with files that one side alone would have.
+	// OnlyLeaving and OnlyStaying list the users with files that only one side would have.
 	OnlyLeaving, OnlyStaying []AffectedOwner
-	// OutdatedBoxes are the boxes that must be updated first.
+	// OutdatedBoxes lists the boxes that must be updated first.
 	OutdatedBoxes BoxList
-	// Partitioned: too few houses are in reach to decide it.
+	// Partitioned means that too few houses are online to commit the split.
 	Partitioned bool
 
 	body       roster.SplitBody
-	petitionID [32]byte // zero: nobody has signed
+	petitionID [32]byte // zero if nobody has signed
 }
 
-// AffectedOwner is somebody whose files stand on one side alone.
+// AffectedOwner is a user who owns files that only one side of a split would have.
 type AffectedOwner struct {
 	status.User
-	PersonalFiles bool // their own
-	Albums        int  // of which they are the owner; what those are called is not for every keeper to know
+	PersonalFiles bool // the user's personal files are affected
+	Albums        int  // number of affected albums; their titles are hidden from other keepers
 	Sites         int
-	// Copying says that all of it is being copied to the other side.
+	// Copying means that all affected spaces are being copied to the other side.
 	Copying bool
 
 	spacesToCopy []ident.ShardID
 }
 
-// Translate names what it is about.
+// Translate names the affected files, albums and sites.
 func (h AffectedOwner) Translate(w *i18n.Translator) string {
 	switch sites := w.Translate("part.sites", "name", h.Name, "n", h.Sites); {
 	case h.Sites > 0 && h.Albums == 0 && !h.PersonalFiles:
@@ -65,13 +68,13 @@ func (h AffectedOwner) Translate(w *i18n.Translator) string {
 	return w.Translate("part.albums", "name", h.Name, "n", h.Albums)
 }
 
-// HasOneSidedData reports whether one side would lack somebody's files.
+// HasOneSidedData reports whether one side would be missing some user's files.
 func (o Preview) HasOneSidedData() bool { return len(o.OnlyLeaving)+len(o.OnlyStaying) > 0 }
 
-// HasSignatures reports whether somebody has signed.
+// HasSignatures reports whether at least one keeper has signed.
 func (o Preview) HasSignatures() bool { return len(o.Signed) > 0 }
 
-// NeedsSignatureFrom reports whether a keeper's word is still wanted.
+// NeedsSignatureFrom reports whether a keeper's signature is still wanted.
 func (o Preview) NeedsSignatureFrom(user ident.AccountID) bool {
 	return o.SignaturesNeeded > 0 && containsUser(o.PendingSigners, user)
 }
@@ -83,7 +86,7 @@ func containsUser(users []status.User, user ident.AccountID) bool {
 	return slices.ContainsFunc(users, func(p status.User) bool { return p.ID == user })
 }
 
-// FormatUserNames lists people.
+// FormatUserNames formats the names of users as a list in a sentence.
 func FormatUserNames(w *i18n.Translator, users []status.User) string {
 	var names []string
 	for _, p := range users {
@@ -92,7 +95,7 @@ func FormatUserNames(w *i18n.Translator, users []status.User) string {
 	return w.JoinList(names)
 }
 
-// DescribeOneSidedData says in sentences whose only copies stand on either side.
+// DescribeOneSidedData returns sentences that say whose files exist on only one of the sides.
 func (o Preview) DescribeOneSidedData(w *i18n.Translator) (lines []string) {
 	addLine := func(at BoxList, holders []AffectedOwner) {
 		var what []string
@@ -111,7 +114,7 @@ func (o Preview) DescribeOneSidedData(w *i18n.Translator) (lines []string) {
 	return lines
 }
 
-// DescribeSigners says whose word it takes, and who has to get theirs back first.
+// DescribeSigners says who has to sign, and who must first get a new keeper key.
 func (o Preview) DescribeSigners(w *i18n.Translator) string {
 	if o.SignaturesNeeded == 0 || len(o.SignersWithoutKey) == 0 {
 		return o.describeRequiredSignatures(w)
@@ -129,7 +132,7 @@ func (o Preview) describeRequiredSignatures(w *i18n.Translator) string {
 	return w.Translate("part.signs.some", "names", FormatUserNames(w, o.PendingSigners), "n", o.SignaturesNeeded)
 }
 
-// CheckCanSign is why nobody can sign just now, nil when they can.
+// CheckCanSign returns the reason why nobody can sign at the moment, or nil if signing is possible.
 func (o Preview) CheckCanSign(w *i18n.Translator) error {
 	var old []string
 	for _, p := range o.OutdatedBoxes {
@@ -146,7 +149,8 @@ func (o Preview) CheckCanSign(w *i18n.Translator) error {
 	return nil
 }
 
-// Preview tells a keeper what it means if boxes part. They are named as circle.Circle.FindBox finds them.
+// Preview shows a keeper the consequences of splitting off the given boxes. The boxes are named in
+// any way that [circle.Circle.FindBox] accepts.
 func (p *Manager) Preview(ctx context.Context, boxes []string, keeper ident.AccountID) (o Preview, err error) {
 	if p.Exclusion() != nil {
 		return o, circle.ErrExcluded
@@ -194,7 +198,8 @@ func (p *Manager) resolveBoxes(names []string) (boxes []ident.BoxID, _ error) {
 	return boxes, nil
 }
 
-// newPreview says who goes and who signs. Where a petition says the same, it is that one, so that the signatures come together.
+// newPreview determines which boxes leave and who has to sign. If an equivalent petition is
+// pending, the preview refers to that petition, so that the signatures add up.
 func newPreview(v circlestate.View, body roster.SplitBody) Preview {
 	r, o := v.Roster(), Preview{body: body, Voluntary: body.Voluntary}
 	var signed roster.Change
@@ -226,9 +231,10 @@ func newPreview(v circlestate.View, body roster.SplitBody) Preview {
 	return o
 }
 
-// PendingSplits returns the partings that somebody has signed, without what they mean for files.
+// PendingSplits returns the splits that at least one keeper has signed. The previews omit the
+// consequences for files.
 func (p *Manager) PendingSplits() (list []Preview) {
-	_ = p.readState(func(v circlestate.View) error { // without a circle there are none
+	_ = p.readState(func(v circlestate.View) error { // a box without a circle has no petitions
 		for _, pet := range v.DistinctPetitions() {
 			if body, err := pet.Change.SplitBody(); err == nil {
 				list = append(list, newPreview(v, body))
@@ -239,7 +245,8 @@ func (p *Manager) PendingSplits() (list []Preview) {
 	return list
 }
 
-// ownersOnlyOnSide returns the people with a space that is placed at one side, and not whole at the other.
+// ownersOnlyOnSide returns the owners of the spaces that have a complete replica on side but none
+// on other.
 func ownersOnlyOnSide(v circlestate.View, report status.Report, side, other BoxList) (list []AffectedOwner) {
 	names := account.DisplayNames(v.Accounts())
 	for _, s := range v.Spaces() {
@@ -269,13 +276,14 @@ func ownersOnlyOnSide(v circlestate.View, report status.Report, side, other BoxL
 	return list
 }
 
-// holdersOnSide returns the boxes of a side that are to hold a space.
+// holdersOnSide returns the boxes of a side that are in the placement of a space.
 func holdersOnSide(v circlestate.View, space ident.ShardID, side BoxList) BoxList {
 	p, _ := v.Placement(space)
 	return slices.DeleteFunc(slices.Clone(side), func(b BoxInfo) bool { return p.ReplicaIDAt(b.ID) == 0 })
 }
 
-// hasCompleteReplica reports whether one of some holders has all of a space. One that cannot be asked is taken to.
+// hasCompleteReplica reports whether one of the holders has a complete replica of a space. A holder
+// whose status is unknown is assumed to have one.
 func hasCompleteReplica(r status.Report, space ident.ShardID, holders BoxList) bool {
 	i := slices.IndexFunc(r.Spaces, func(s status.Space) bool { return s.ID == space })
 	return slices.ContainsFunc(holders, func(b BoxInfo) bool {

@@ -13,27 +13,29 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// UserSplit is a parting as one person sees it.
+// UserSplit describes a split from the point of view of one user.
 type UserSplit struct {
 	Since                   time.Time
 	LocalBoxes, RemoteBoxes BoxList
-	// Choice is what they chose; zero: nothing yet. Told says that the other side knows.
+	// Choice is the user's choice, or zero if they have not chosen yet. Delivered means that the
+	// other side knows the choice.
 	Choice    circlestate.StayOption
 	Delivered bool
-	// TimeRemaining is for how long this side still keeps somebody who leaves it.
+	// TimeRemaining is how long this side still keeps the account of a user who leaves it.
 	TimeRemaining time.Duration
-	// FilesOnlyHere and FilesOnlyThere: one side alone got their own files.
+	// FilesOnlyHere and FilesOnlyThere mean that only one side got the user's personal files.
 	FilesOnlyHere, FilesOnlyThere bool
-	// KeeperHere and KeeperThere: they keep a box.
+	// KeeperHere and KeeperThere mean that the user keeps a box on that side.
 	KeeperHere, KeeperThere bool
-	// ThisSideLeft says that this side went, and the other one has the name and the links.
+	// ThisSideLeft means that this side split off. The other side has the public name and the share
+	// links.
 	ThisSideLeft bool
 
 	splitRev uint64
-	chosenAt int64 // of their last choice
+	chosenAt int64 // time of the user's last choice
 }
 
-// CanChoose reports whether the person can choose that.
+// CanChoose reports whether the user is allowed to make the given choice.
 func (s UserSplit) CanChoose(stay circlestate.StayOption) bool {
 	switch stay {
 	case circlestate.StayOnThisSide:
@@ -44,9 +46,10 @@ func (s UserSplit) CanChoose(stay circlestate.StayOption) bool {
 	return stay == circlestate.StayOnBothSides
 }
 
-// SplitForUser returns the last parting that a person was there for, false when there is none or the sides are one again.
+// SplitForUser returns the most recent split that happened after the user's account was created. It
+// returns false if there is none or if the sides have merged again.
 func (p *Manager) SplitForUser(user ident.AccountID) (s UserSplit, ok bool) {
-	_ = p.readState(func(v circlestate.View) error { // without a circle there is none
+	_ = p.readState(func(v circlestate.View) error { // a box without a circle has no splits
 		s, ok = splitForUser(v, user)
 		return nil
 	})
@@ -59,7 +62,7 @@ func splitForUser(v circlestate.View, user ident.AccountID) (UserSplit, bool) {
 	chosen, _ := v.SideChoice(user)
 	for _, split := range slices.Backward(v.CircleSplits()) {
 		there := otherSideBoxes(r, split)
-		leaves := chosen.Stay == circlestate.StayOnOtherSide // they must see it, and be able to undo it, whatever came since
+		leaves := chosen.Stay == circlestate.StayOnOtherSide // the user must be able to see and undo this choice, whatever happened since
 		if leaves && split.Rev != chosen.SplitRev || !leaves && (len(there) == 0 || acc.Created > split.Time) {
 			continue
 		}
@@ -74,14 +77,16 @@ func splitForUser(v circlestate.View, user ident.AccountID) (UserSplit, bool) {
 	return UserSplit{}, false
 }
 
-// otherSideBoxes returns the boxes of a parting that have neither come back nor been called stolen since.
+// otherSideBoxes returns the boxes on the other side of a split that have neither come back nor
+// been declared stolen since.
 func otherSideBoxes(r *roster.State, split circlestate.CircleSplit) BoxList {
 	return filterBoxes(r, func(b roster.Box) bool {
 		return b.Status == roster.StatusSplitOff && slices.Contains(split.OtherSideBoxes, b.ID)
 	})
 }
 
-// ChooseSide notes with which side a person stays. To leave one takes their password, to stay on both does not.
+// ChooseSide records on which side a user stays. Leaving a side requires the user's password;
+// staying on both sides does not.
 func (p *Manager) ChooseSide(ctx context.Context, login string, stay circlestate.StayOption, password string) error {
 	acc, err := p.cfg.Circle.Account(login)
 	if err != nil {
@@ -107,23 +112,24 @@ func (p *Manager) ChooseSide(ctx context.Context, login string, stay circlestate
 
 const leaveSignaturePurpose = "redhen leave a side"
 
-// leaveMessage is what a person signs who leaves the side on which a box stands.
+// leaveMessage returns the message that a user signs to leave the side that box belongs to.
 func leaveMessage(user ident.AccountID, at int64, box ident.BoxID) []byte {
 	return wire.MustMarshal([]any{user, at, box})
 }
 
-// sideChoice is a directory.Side on its way to the other side.
+// sideChoice is a [circlestate.SideChoice] as it is sent to the other side.
 type sideChoice struct {
 	Account   ident.AccountID        `cbor:"1,keyasint"`
-	Stay      circlestate.StayOption `cbor:"2,keyasint"` // as the side that tells sees it
+	Stay      circlestate.StayOption `cbor:"2,keyasint"` // from the sender's point of view
 	ChosenAt  int64                  `cbor:"3,keyasint"`
 	Signature []byte                 `cbor:"4,keyasint,omitempty"`
 }
 
 var errUnauthorizedChoice = errors.New("not signed by that person, or not of the other side")
 
-// receiveChoice takes a choice that was made at the other side. That a person leaves this one, it believes only by their own signature:
-// the two sides may have quarrelled. All else keeps files, and anybody may say it.
+// receiveChoice records a choice that a user made on the other side. A choice to leave this side is
+// accepted only with the user's own signature, because the two sides may be in a dispute. All other
+// choices preserve files and need no signature.
 func (p *Manager) receiveChoice(ctx context.Context, from ident.BoxID, c sideChoice) error {
 	side := circlestate.SideChoice{Account: c.Account, Stay: circlestate.StayOnBothSides, ChosenAt: c.ChosenAt, OtherSideNotified: true}
 	err := p.readState(func(v circlestate.View) error {
@@ -151,24 +157,25 @@ func (p *Manager) receiveChoice(ctx context.Context, from ident.BoxID, c sideCho
 	}
 	_, err = p.propose(ctx, circlestate.Command{ChooseSide: &circlestate.ChooseSide{Choice: side}})
 	if refused, ok := errors.AsType[*circle.RefusedError](err); ok && refused.Code == circlestate.VersionConflict {
-		return nil // a later choice is on its way back
+		return nil // this side has a later choice, which it will send back
 	}
 	return err
 }
 
 const (
-	maxClockSkew  = 24 * time.Hour // the other side's date may be
-	maxRetryDelay = time.Hour      // the longest pause between two tries
+	maxClockSkew  = 24 * time.Hour // how far the other side's clock may be ahead
+	maxRetryDelay = time.Hour      // the longest pause between two attempts
 )
 
-// sendBackoff is when the other side is tried next.
+// sendBackoff is the backoff state for sending choices to the other side.
 type sendBackoff struct {
 	nextAttempt    time.Time
 	delay          time.Duration
-	latestChoiceAt int64 // Side.At of the last choice that was tried
+	latestChoiceAt int64 // timestamp of the latest choice that was attempted
 }
 
-// sendPendingChoices tells the other side what it does not know yet. Any box does: perhaps one alone can reach it.
+// sendPendingChoices sends the undelivered choices to the other side. Every box does this, because
+// only one of them may be able to reach that side.
 func (p *Manager) sendPendingChoices(ctx context.Context, retry *sendBackoff) error {
 	var undelivered []circlestate.SideChoice
 	there := map[uint64]BoxList{}
@@ -197,7 +204,8 @@ func (p *Manager) sendPendingChoices(ctx context.Context, retry *sendBackoff) er
 	return err
 }
 
-// sendChoice asks every box, since those that went together may be several circles by now.
+// sendChoice sends a choice to every box of the other side, because the boxes that left together
+// may have formed several circles.
 func (p *Manager) sendChoice(ctx context.Context, s circlestate.SideChoice, there BoxList) (err error) {
 	for _, b := range there {
 		r, failed := p.sendRequest(ctx, b.ID, splitRequest{Choice: &sideChoice{s.Account, s.Stay, s.ChosenAt, s.Signature}})
@@ -209,21 +217,24 @@ func (p *Manager) sendChoice(ctx context.Context, s circlestate.SideChoice, ther
 	return err
 }
 
-// leaveCountInterval is one step of the wait of those who leave this side.
+// leaveCountInterval is the unit in which the waiting period of a user who leaves this side is
+// counted.
 const leaveCountInterval = time.Hour
 
-// leaveTimers is since when this box has seen each version of a choice to leave, by its running time.
+// leaveTimers records when this box first saw each version of a choice to leave. The times measure
+// the running time of the box.
 type leaveTimers map[uint64]time.Time
 
-// advanceLeaveTimers has the circle count an hour for each who leaves. The box that has run for that long first is the one that counts.
+// advanceLeaveTimers proposes to add an hour to the waiting period of each user who leaves this
+// side. The hour is counted by the first box that has run for that long.
 func (p *Manager) advanceLeaveTimers(ctx context.Context, seen *leaveTimers) (err error) {
 	var leave []circlestate.SideChoice
-	_ = p.readState(func(v circlestate.View) error { // without a circle nobody leaves
+	_ = p.readState(func(v circlestate.View) error { // without a circle no user leaves
 		for _, s := range v.SideChoices() {
 			if s.Stay != circlestate.StayOnOtherSide {
 				continue
 			}
-			if sides, _ := splitForUser(v, s.Account); len(sides.RemoteBoxes) > 0 { // else there is no other side to stay with
+			if sides, _ := splitForUser(v, s.Account); len(sides.RemoteBoxes) > 0 { // otherwise there is no other side to stay on
 				leave = append(leave, s)
 			}
 		}

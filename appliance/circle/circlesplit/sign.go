@@ -15,17 +15,18 @@ import (
 )
 
 const (
-	splitTimeout      = 20 * time.Second // for the votes to move, while somebody waits
+	splitTimeout      = 20 * time.Second // how long a user waits for the Raft votes to move
 	splitPollInterval = 200 * time.Millisecond
 )
 
-// SignResult is what came of a keeper's signature.
+// SignResult is the result of a keeper's signature.
 type SignResult struct {
-	SignaturesNeeded int  `json:"more"`   // keepers who must still sign
-	Completed        bool `json:"parted"` // it has come to pass; else it does by itself once all have signed
+	SignaturesNeeded int  `json:"more"`   // number of keepers who must still sign
+	Completed        bool `json:"parted"` // the split has taken effect; otherwise it does so by itself once all have signed
 }
 
-// Sign has a keeper say, with their password, that boxes go their own way.
+// Sign records a keeper's signature that the given boxes split off from the circle. The password
+// decrypts the keeper's key.
 func (p *Manager) Sign(ctx context.Context, boxes []string, keeper, password string) (w SignResult, err error) {
 	acc, err := p.cfg.Circle.Account(keeper)
 	if err != nil {
@@ -68,7 +69,7 @@ func (p *Manager) waitForSplit(ctx context.Context, box ident.BoxID) bool {
 	}
 }
 
-// Withdraw ends a parting that waits, by the word of a keeper who has signed it.
+// Withdraw cancels a pending split on behalf of a keeper who has signed it.
 func (p *Manager) Withdraw(ctx context.Context, boxes []string, keeper ident.AccountID) error {
 	o, err := p.Preview(ctx, boxes, keeper)
 	if err != nil {
@@ -85,7 +86,8 @@ func (p *Manager) Withdraw(ctx context.Context, boxes []string, keeper ident.Acc
 	return err
 }
 
-// CopyOneSidedData has the files of some people copied to the side that would lack them; of all, for nil. The Outlook tells how far that is.
+// CopyOneSidedData starts copying the files of the given users to the side that would be missing
+// them. If users is nil, it copies the files of all users. [Manager.Preview] shows the progress.
 func (p *Manager) CopyOneSidedData(ctx context.Context, boxes []string, keeper ident.AccountID, users []ident.AccountID) error {
 	o, err := p.Preview(ctx, boxes, keeper)
 	if err != nil {
@@ -104,9 +106,10 @@ func (p *Manager) CopyOneSidedData(ctx context.Context, boxes []string, keeper i
 	return errors.Join(copyAll(o.OnlyLeaving, o.Staying), copyAll(o.OnlyStaying, o.Leaving))
 }
 
-// placeReplica places a copy of a space on a side. The plan leaves it there, since it leaves what is placed.
+// placeReplica places a replica of a space on one side. The placement planner leaves the replica
+// there, because it keeps existing placements.
 func (p *Manager) placeReplica(ctx context.Context, space ident.ShardID, owner AffectedOwner, to BoxList) error {
-	for range 4 { // the plan may be faster
+	for range 4 { // retry, because the planner may change the placement first
 		var c circlestate.Command
 		err := p.readState(func(v circlestate.View) (err error) {
 			if len(holdersOnSide(v, space, to)) == 0 {
@@ -125,7 +128,9 @@ func (p *Manager) placeReplica(ctx context.Context, space ident.ShardID, owner A
 	return refuse("part.no.nobody-takes", "name", owner.Name)
 }
 
-// nextPlacementCommand moves one copy of several, and none from its owner's own box; it asks for a second where there is only one.
+// nextPlacementCommand returns the next command that brings a replica of a space to one side. If
+// the space has several copies, the command moves one of them, but never the one on the owner's own
+// box. If the space has only one copy, the command asks for a second one.
 func nextPlacementCommand(v circlestate.View, space ident.ShardID, owner AffectedOwner, to BoxList) (c circlestate.Command, _ error) {
 	s, _ := v.Space(space)
 	p, _ := v.Placement(space)

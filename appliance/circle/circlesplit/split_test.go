@@ -20,7 +20,8 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// fakeSide is the records of a circle as its first box has them, and all else that Partings ask for.
+// fakeSide holds the circle state as the first box has it, and fakes the other dependencies of a
+// [Manager].
 type fakeSide struct {
 	Node
 	Circle
@@ -56,7 +57,7 @@ func (s *fakeSide) mustApply(c circlestate.Command) {
 }
 
 func testKey(n byte) ident.Key {
-	k, _ := ident.KeyFromSeed(append(make([]byte, 31), n)) // it has the length
+	k, _ := ident.KeyFromSeed(append(make([]byte, 31), n)) // never fails: the seed has the right length
 	return k
 }
 
@@ -64,7 +65,8 @@ func testAccount(n byte) circlestate.Account {
 	return circlestate.Account{ID: ident.AccountID(fmt.Sprintf("%016x", n)), Name: fmt.Sprint("person", n), KeeperKey: testKey(100 + n).Public()}
 }
 
-// newTwoHouseCircle are the boxes and keepers 1 and 2, at level 1. Person 3 keeps no box, and has files at both.
+// newTwoHouseCircle creates a circle at format level 1 with the boxes and keepers 1 and 2. User 3
+// keeps no box and has files on both boxes.
 func newTwoHouseCircle(t *testing.T) (*fakeSide, *Manager) {
 	mill, oak := testKey(1), testKey(2)
 	s := &fakeSide{t: t, state: kv.NewLayer(kv.EmptyReader{}), proposer: mill.BoxID()}
@@ -84,7 +86,7 @@ func newTwoHouseCircle(t *testing.T) (*fakeSide, *Manager) {
 	return s, &Manager{self: mill.BoxID(), cfg: Config{Key: mill, Node: s, Circle: s, Status: s, Now: time.Now, Logger: slog.New(slog.DiscardHandler)}}
 }
 
-// newSplitCircle is newTwoHouseCircle after the second has gone.
+// newSplitCircle is like [newTwoHouseCircle], but the second box has split off.
 func newSplitCircle(t *testing.T) (*fakeSide, *Manager) {
 	s, p := newTwoHouseCircle(t)
 	s.proposer = testKey(2).BoxID()
@@ -95,7 +97,7 @@ func newSplitCircle(t *testing.T) (*fakeSide, *Manager) {
 	return s, p
 }
 
-// signedLeaveChoice is the word of a key that person 3 leaves the side of a box.
+// signedLeaveChoice returns a choice, signed with key, that user 3 leaves the side of box.
 func signedLeaveChoice(key ident.Key, box ident.BoxID) sideChoice {
 	who, at := testAccount(3).ID, time.Now().UnixMilli()
 	return sideChoice{who, circlestate.StayOnThisSide, at, key.Sign(leaveSignaturePurpose, leaveMessage(who, at, box))}
@@ -109,7 +111,7 @@ func TestPreview_NamesOutdatedBoxAtLevelOne(t *testing.T) {
 	}
 }
 
-// Rule: the other side cannot have anybody's files removed here.
+// The other side cannot cause a user's files to be removed from this side.
 func TestReceiveChoice_LeavingRequiresUserSignature(t *testing.T) {
 	s, p := newSplitCircle(t)
 	oak := testKey(2).BoxID()
@@ -134,7 +136,7 @@ func TestLeaveTimers_RemoveAccountAfterThirtyDaysOfUptime(t *testing.T) {
 		if err := p.receiveChoice(t.Context(), testKey(2).BoxID(), signedLeaveChoice(testKey(103), p.self)); err != nil {
 			t.Fatal(err)
 		}
-		p.cfg.Now = func() time.Time { return time.Now().AddDate(10, 0, 0) } // a wrong clock shortens nothing
+		p.cfg.Now = func() time.Time { return time.Now().AddDate(10, 0, 0) } // a wrong clock does not shorten the waiting period
 		begun, seen := time.Now(), leaveTimers{}
 		for !s.view().IsSpacePurged(77) && time.Since(begun) < 50*24*time.Hour {
 			if err := p.advanceLeaveTimers(t.Context(), &seen); err != nil {
@@ -149,7 +151,7 @@ func TestLeaveTimers_RemoveAccountAfterThirtyDaysOfUptime(t *testing.T) {
 	})
 }
 
-// Whatever the other side sends, nobody leaves this one by it.
+// No request from the other side makes a user leave this side without their signature.
 func FuzzNoCallRemovesAnybody(f *testing.F) {
 	f.Add(wire.MustMarshal(splitRequest{Choice: &sideChoice{testAccount(3).ID, circlestate.StayOnThisSide, 1, []byte("hen")}}))
 	f.Add(wire.MustMarshal(splitRequest{Choice: &sideChoice{testAccount(3).ID, circlestate.StayOnOtherSide, -1, nil}}))
@@ -160,7 +162,7 @@ func FuzzNoCallRemovesAnybody(f *testing.F) {
 			return
 		}
 		s, p := newSplitCircle(t)
-		_ = p.receiveChoice(t.Context(), testKey(2).BoxID(), *c.Choice) // most are refused
+		_ = p.receiveChoice(t.Context(), testKey(2).BoxID(), *c.Choice) // most inputs are rejected
 		for _, chose := range s.view().SideChoices() {
 			if chose.Stay == circlestate.StayOnOtherSide {
 				t.Errorf("%+v", chose)

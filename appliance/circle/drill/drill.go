@@ -1,11 +1,11 @@
-// Package drill plays a fire: the boxes of one house play dead for a minute, and the
-// others show that people log in, read and write as before. What came of it is
-// signed by the keeper who began it.
+// Package drill runs fire drills. The boxes of one house simulate an outage for a minute, and the
+// other boxes verify that users can still log in, read and write. The keeper who started the drill
+// signs the resulting report.
 //
-// A box plays dead only by the word of a keeper of its circle, signed for its house,
-// and only when its own keeper does not refuse drills. It ends that by itself: the
-// time is in its memory alone, so a restart ends it too, and nobody has to be
-// reached for it.
+// A box simulates an outage only on an order that a keeper of its circle has signed for its house,
+// and only if its own keeper has not opted out of drills. The box ends the outage by itself and
+// does not have to reach any other box for that. The end time is held only in memory, so a restart
+// ends the outage too.
 package drill
 
 import (
@@ -30,7 +30,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Why there is no drill.
+// Errors that prevent a drill from starting.
 var (
 	ErrOneHouse       = errors.New("the circle has one house only")
 	ErrOwnHouse       = errors.New("a house does not order its own boxes to play dead")
@@ -39,18 +39,18 @@ var (
 	ErrAlreadyRunning = errors.New("a drill is under way")
 )
 
-// RefusedError says that a box of the house does not play dead.
+// RefusedError means that a box of the target house did not agree to simulate an outage.
 type RefusedError struct {
 	Box    string
 	Reason refusalReason
 }
 
-// Error names the box.
+// Error returns a message that names the box.
 func (e *RefusedError) Error() string {
 	return fmt.Sprintf("%s does not play dead: %s", e.Box, e.Reason)
 }
 
-// Network is how the boxes reach each other; *p2p.Host is one.
+// Network is the part of the box's network host that a drill uses. [*p2p.Host] implements it.
 type Network interface {
 	Handle(drillProtocol string, who p2p.Access, fn func(ctx context.Context, from ident.BoxID, s p2p.Stream))
 	Open(ctx context.Context, to ident.BoxID, drillProtocol string) (p2p.Stream, error)
@@ -59,7 +59,7 @@ type Network interface {
 
 var _ Network = (*p2p.Host)(nil)
 
-// Node is what a drill asks the box's node; *raftnode.Node is one.
+// Node is the part of the box's Raft node that a drill uses. [*raftnode.Node] implements it.
 type Node interface {
 	ViewCircleState(fn func(circlestate.View) error) error
 	ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
@@ -68,32 +68,33 @@ type Node interface {
 
 var _ Node = (*raftnode.Node)(nil)
 
-// Config is what Drills stand on; all fields but Now are needed.
+// Config holds the dependencies of a [Runner]. All fields except Now are required.
 type Config struct {
 	Box      ident.BoxID
-	Dir      string // where the last report is kept
+	Dir      string // directory in which the last report is stored
 	Network  Network
 	Node     Node
 	Accounts *account.Authenticator
-	// OpenSpace returns an account's view of its space of a name.
+	// OpenSpace returns an account's view of the space with the given name.
 	OpenSpace func(ctx context.Context, account ident.AccountID, name string) (*space.FS, error)
 	Status    interface {
 		Report(ctx context.Context) (status.Report, error)
 	}
 	Logger *slog.Logger
-	Now    func() time.Time // nil: time.Now
+	Now    func() time.Time // nil means time.Now
 }
 
-// Runner answers orders, and gives them. It is safe for concurrent use.
+// Runner starts drills and takes part in the drills that other boxes start. It is safe for
+// concurrent use.
 type Runner struct {
 	cfg   Config
-	runMu sync.Mutex // one drill of this box at a time
+	runMu sync.Mutex // held while this box leads a drill
 
 	mu         sync.Mutex
-	lastOutage time.Time // when this box played dead last
+	lastOutage time.Time // when this box last began to simulate an outage
 }
 
-// New registers what this box answers.
+// New returns a Runner and registers its handler for requests from other boxes.
 func New(cfg Config) *Runner {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
@@ -103,34 +104,36 @@ func New(cfg Config) *Runner {
 	return d
 }
 
-// drillProtocol is the one by which boxes speak of drills.
+// drillProtocol is the libp2p protocol for drill requests.
 const drillProtocol = "/redhen/drill/1"
 
-// The kinds of questions. The numbers are sent: never reused.
+// The kinds of requests. The numbers are part of the wire format and must never be reused.
 const (
-	kindCheckOrder  = 1 // would you play dead?
-	kindStartOutage = 2 // play dead now
-	kindProbe       = 3 // show that people carry on
-	kindStoreReport = 4 // keep the report
+	kindCheckOrder  = 1 // asks whether the box would simulate an outage
+	kindStartOutage = 2 // starts the simulated outage
+	kindProbe       = 3 // verifies that users can log in, read and write
+	kindStoreReport = 4 // stores the report
 )
 
+// drillRequest is what the box that leads a drill sends to the other boxes.
 type drillRequest struct {
 	Kind   int    `cbor:"1,keyasint"`
 	Order  Order  `cbor:"2,keyasint"`
-	Token  string `cbor:"3,keyasint,omitempty"` // prove: of somebody who logged in at the asking box
-	Path   string `cbor:"4,keyasint,omitempty"` // prove: of what that person wrote before
-	Text   string `cbor:"5,keyasint,omitempty"` // prove: what it says
-	Report []byte `cbor:"6,keyasint,omitempty"` // keep
+	Token  string `cbor:"3,keyasint,omitempty"` // for a probe: session token of a user who logged in at the leading box
+	Path   string `cbor:"4,keyasint,omitempty"` // for a probe: a file that this user wrote before the outage
+	Text   string `cbor:"5,keyasint,omitempty"` // for a probe: the content of that file
+	Report []byte `cbor:"6,keyasint,omitempty"` // the encoded report to store
 }
 
-// refusalReason says why a box does not do what is asked. The texts are sent and never change.
+// refusalReason says why a box rejects a request. The values are part of the wire format and must
+// not change.
 type refusalReason string
 
 const (
-	refusedByKeeper     refusalReason = "keeper" // its keeper refuses drills
-	refusedInvalidOrder refusalReason = "order"  // the order does not hold here
-	refusedTooSoon      refusalReason = "again"  // it played dead just now
-	refusedNoResponse   refusalReason = "silent" // it did not answer; never sent
+	refusedByKeeper     refusalReason = "keeper" // the box's keeper has opted out of drills
+	refusedInvalidOrder refusalReason = "order"  // the order is not valid for this box
+	refusedTooSoon      refusalReason = "again"  // the box has just simulated an outage
+	refusedNoResponse   refusalReason = "silent" // the box did not respond; never sent
 )
 
 type drillResponse struct {
@@ -142,11 +145,11 @@ const (
 	maxMessageSize  = 128 << 10
 	requestTimeout  = 10 * time.Second
 	probeTimeout    = 40 * time.Second
-	disconnectDelay = 300 * time.Millisecond // for the answer to leave before the links go
+	disconnectDelay = 300 * time.Millisecond // lets the response leave before the connections are closed
 )
 
 func (d *Runner) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
-	s.SetDeadline(time.Now().Add(probeTimeout + requestTimeout)) // an error shows at the first read
+	s.SetDeadline(time.Now().Add(probeTimeout + requestTimeout)) // an error shows up at the first read
 	var q drillRequest
 	if err := wire.Read(s, maxMessageSize, &q); err != nil {
 		d.cfg.Logger.Warn("drill: question refused", "box", from.Short(), "err", err)
@@ -181,7 +184,7 @@ func (d *Runner) handleRequest(ctx context.Context, from ident.BoxID, q drillReq
 	return a
 }
 
-// checkOrder says why this box does not obey an order, "" when it does.
+// checkOrder returns the reason why this box rejects an order, or "" if it accepts the order.
 func (d *Runner) checkOrder(o Order) refusalReason {
 	var orderErr error
 	var settings circlestate.BoxSettings
@@ -204,7 +207,7 @@ func (d *Runner) checkOrder(o Order) refusalReason {
 	return ""
 }
 
-// startOutage has the links go once the answer has left.
+// startOutage disconnects this box after a short delay that lets the response leave.
 func (d *Runner) startOutage(by ident.BoxID) {
 	d.mu.Lock()
 	d.lastOutage = time.Now()
@@ -224,7 +227,8 @@ func (d *Runner) readState(fn func(circlestate.View, *roster.State) error) error
 
 func (d *Runner) reportPath() string { return filepath.Join(d.cfg.Dir, statedir.DrillReportFile) }
 
-// storeReport keeps a report that a keeper of this circle signed, unless it has a later one.
+// storeReport stores a report that a keeper of this circle has signed, unless a later report is
+// stored already.
 func (d *Runner) storeReport(b []byte) error {
 	r, err := DecodeReport(b)
 	if err != nil {
@@ -247,7 +251,7 @@ func (d *Runner) storeReport(b []byte) error {
 	return atomicfile.WriteWithBackup(d.reportPath(), b)
 }
 
-// LastReport returns the report of the last drill, if there was one.
+// LastReport returns the report of the most recent drill, or false if there is none.
 func (d *Runner) LastReport() (Report, bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -263,7 +267,7 @@ func (d *Runner) loadReportLocked() (Report, bool) {
 	return r, err == nil
 }
 
-// SetConsent has this box take part in drills, or not.
+// SetConsent sets whether this box takes part in drills.
 func (d *Runner) SetConsent(ctx context.Context, consents bool) error {
 	var settings circlestate.BoxSettings
 	err := d.readState(func(v circlestate.View, _ *roster.State) error {

@@ -19,7 +19,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Progress is where a drill is; Proof is what a box just showed.
+// Progress reports the stage that a drill has reached. In [StageProbed], ProbeResult is the result
+// that a box has just returned.
 type Progress struct {
 	Stage       string
 	ProbeResult *ProbeResult
@@ -27,26 +28,26 @@ type Progress struct {
 
 // The stages of a drill.
 const (
-	StageRequesting = "asking" // the boxes of the house whether they play dead
-	StageOffline    = "silent" // they do
-	StageProbed     = "proof"  // a box showed something
-	StageRecovered  = "back"   // they are in reach again
+	StageRequesting = "asking" // the boxes of the house are being asked to simulate an outage
+	StageOffline    = "silent" // the boxes of the house are offline
+	StageProbed     = "proof"  // a box has returned its probe result
+	StageRecovered  = "back"   // the boxes of the house are online again
 )
 
-// drillPlan is who takes part.
+// drillPlan holds the participants and the credentials of one drill.
 type drillPlan struct {
 	order        Order
 	house        roster.House
-	targetBoxes  []roster.Box // of the house
-	otherBoxes   []roster.Box // of all other houses, this one among them
+	targetBoxes  []roster.Box // the boxes of the target house
+	otherBoxes   []roster.Box // the boxes of all other houses, including this box
 	keeper       circlestate.Account
 	keeperKey    ident.Key
 	sessionToken string
 	fs           *space.FS
 }
 
-// Run has a house play dead, in the name of a keeper, and returns the signed
-// report; tell hears of each step. When ctx ends the house comes back all the same.
+// Run makes a house simulate an outage on behalf of a keeper, and returns the signed report. It
+// calls onProgress for each step. The house comes back online even if ctx is cancelled.
 func (d *Runner) Run(ctx context.Context, house, keeper, password string, onProgress func(Progress)) (Report, error) {
 	if !d.runMu.TryLock() {
 		return Report{}, ErrAlreadyRunning
@@ -80,7 +81,7 @@ func (d *Runner) Run(ctx context.Context, house, keeper, password string, onProg
 	return d.observeOutage(ctx, p, drillRequest{Kind: kindProbe, Order: p.order, Token: p.sessionToken, Path: probePath, Text: text}, onProgress)
 }
 
-// prepare finds out who takes part, and opens the keeper's key.
+// prepare determines the participants, decrypts the keeper's key and logs the keeper in.
 func (d *Runner) prepare(ctx context.Context, house, keeper, password string) (p drillPlan, err error) {
 	err = d.readState(func(v circlestate.View, r *roster.State) error {
 		var ok bool
@@ -125,8 +126,8 @@ func (d *Runner) prepare(ctx context.Context, house, keeper, password string) (p
 	return p, err
 }
 
-// checkHealthy refuses a drill that would find the circle hurt already: every box is
-// there, and every space complete.
+// checkHealthy refuses a drill if the circle is already degraded. Every box must be online and
+// every space must be fully replicated.
 func (d *Runner) checkHealthy(ctx context.Context, p drillPlan) error {
 	if n := len(d.offlineBoxes(ctx, slices.Concat(p.targetBoxes, p.otherBoxes))); n > 0 {
 		return fmt.Errorf("%w: %d boxes are silent", ErrCircleDegraded, n)
@@ -143,7 +144,7 @@ func (d *Runner) checkHealthy(ctx context.Context, p drillPlan) error {
 	return nil
 }
 
-// offlineBoxes returns those of the boxes that this one does not hear.
+// offlineBoxes returns those of boxes that this box considers offline.
 func (d *Runner) offlineBoxes(ctx context.Context, boxes []roster.Box) (offline []roster.Box) {
 	st, _ := d.cfg.Node.Status(ctx) // without a status, no other box counts as heard
 	online := map[ident.BoxID]bool{d.cfg.Box: true}
@@ -158,7 +159,7 @@ func (d *Runner) offlineBoxes(ctx context.Context, boxes []roster.Box) (offline 
 	return offline
 }
 
-// sendOrder asks every box of the house, and returns the first refusal.
+// sendOrder sends the order to every box of the target house and returns the first refusal.
 func (d *Runner) sendOrder(ctx context.Context, p drillPlan, kind int) error {
 	for _, b := range p.targetBoxes {
 		a, err := d.sendRequest(ctx, b.ID, drillRequest{Kind: kind, Order: p.order}, requestTimeout)
@@ -188,7 +189,7 @@ func (d *Runner) sendRequest(ctx context.Context, to ident.BoxID, q drillRequest
 	return a, wire.Read(s, maxMessageSize, &a)
 }
 
-// observeOutage follows the drill to its end and signs what came of it.
+// observeOutage follows the drill to its end, and then signs and distributes the report.
 func (d *Runner) observeOutage(ctx context.Context, p drillPlan, q drillRequest, onProgress func(Progress)) (Report, error) {
 	r := Report{Order: p.order, House: p.house.Name, Keeper: displayName(p.keeper), StartedAt: d.cfg.Now().UnixMilli()}
 	end := time.Now().Add(OutageDuration)
@@ -219,7 +220,8 @@ func displayName(a circlestate.Account) string {
 	return a.Name
 }
 
-// waitUntil waits until cond holds; false when it does not in time.
+// waitUntil waits until cond returns true. It returns false if the deadline passes or ctx is done
+// first.
 func (d *Runner) waitUntil(ctx context.Context, deadline time.Time, cond func() bool) bool {
 	tick := time.NewTicker(500 * time.Millisecond)
 	defer tick.Stop()
@@ -235,10 +237,10 @@ func (d *Runner) waitUntil(ctx context.Context, deadline time.Time, cond func() 
 	return true
 }
 
-// probeAll has every box of the other houses show that people carry on, side by side.
+// probeAll runs the probe concurrently on every box of the other houses.
 func (d *Runner) probeAll(ctx context.Context, p drillPlan, q drillRequest, onProgress func(Progress)) []ProbeResult {
 	list := make([]ProbeResult, len(p.otherBoxes))
-	var mu sync.Mutex // held while tell is called
+	var mu sync.Mutex // serializes the calls of onProgress
 	var wg sync.WaitGroup
 	for i, b := range p.otherBoxes {
 		wg.Go(func() {
@@ -261,7 +263,7 @@ func (d *Runner) probeAll(ctx context.Context, p drillPlan, q drillRequest, onPr
 	return list
 }
 
-// distributeReport gives the report to every box, and notes the drill in the diary.
+// distributeReport sends the report to every box and records the drill in the event log.
 func (d *Runner) distributeReport(ctx context.Context, p drillPlan, r Report) error {
 	b := wire.MustMarshal(r)
 	if err := d.storeReport(b); err != nil {

@@ -11,7 +11,8 @@ import (
 
 const nothingChangedText = " Nothing was changed. "
 
-// Explain returns the words for an error of this package, false when it is none of them.
+// Explain returns the explanation for an error of this package. It returns false for any other
+// error.
 func Explain(err error) (circle.Explanation, bool) {
 	if r, ok := errors.AsType[*RefusedError](err); ok {
 		return circle.Explanation{Code: "drill-refused", MessageKey: "drill-refused." + r.Reason.messageKey(), Args: []any{"box", r.Box}, English: r.Box + " does not play dead: " + r.Reason.description() + nothingChangedText + r.Reason.advice()}, true
@@ -34,7 +35,7 @@ func Explain(err error) (circle.Explanation, bool) {
 	return circle.Explanation{}, false
 }
 
-// messageKey names it in the keys of texts.
+// messageKey returns the suffix of the message key for r.
 func (r refusalReason) messageKey() string {
 	switch r {
 	case refusedByKeeper:
@@ -69,7 +70,7 @@ func (r refusalReason) advice() string {
 	return "Look at redhen status, then try again."
 }
 
-// Summary says what came of a drill.
+// Summary describes the result of a drill in a sentence.
 func (r Report) Summary(w *i18n.Translator) string {
 	switch {
 	case !r.WentOffline:
@@ -89,7 +90,7 @@ func (r Report) Summary(w *i18n.Translator) string {
 	return w.Translate("drill.report.bad", "house", r.House, "bad", strings.Join(failures, "; "))
 }
 
-// describeFailure names the first thing that a box did not show.
+// describeFailure names the first operation of the probe that failed.
 func (p ProbeResult) describeFailure(w *i18n.Translator) string {
 	switch {
 	case !p.LoginOK:

@@ -12,25 +12,26 @@ import (
 )
 
 const (
-	// OutageDuration is how long a house plays dead.
+	// OutageDuration is how long a house simulates an outage.
 	OutageDuration = time.Minute
-	// maxOrderAge is how old, or how far ahead, an order may be by the clock of the box that is asked.
+	// maxOrderAge is how far the timestamp of an order may differ, in either direction, from the
+	// clock of the box that receives it.
 	maxOrderAge = 15 * time.Minute
-	// cooldownPeriod is how long a house is left alone after a drill.
+	// cooldownPeriod is how long a house refuses further drills after an outage.
 	cooldownPeriod = 5 * time.Minute
 )
 
-// Order asks the boxes of a house to play dead, in the name of a keeper.
+// Order is a keeper's signed request that the boxes of a house simulate an outage.
 type Order struct {
 	Circle    ident.CircleID `cbor:"1,keyasint"`
 	House     ident.HouseID  `cbor:"2,keyasint"`
-	ID        [16]byte       `cbor:"3,keyasint"` // drawn for each drill
+	ID        [16]byte       `cbor:"3,keyasint"` // random for each drill
 	Time      int64          `cbor:"4,keyasint"` // milliseconds since the Unix epoch
-	KeeperKey []byte         `cbor:"5,keyasint"` // the keeper's
+	KeeperKey []byte         `cbor:"5,keyasint"` // the keeper's public key
 	Sig       []byte         `cbor:"6,keyasint,omitempty"`
 }
 
-// The purposes keep a signature from being taken for one of another kind.
+// The signature purposes prevent a signature from being accepted for another kind of message.
 const (
 	orderSignaturePurpose  = "redhen fire drill order"
 	reportSignaturePurpose = "redhen fire drill report"
@@ -46,14 +47,14 @@ func (o *Order) sign(key ident.Key) {
 	o.Sig = key.Sign(orderSignaturePurpose, o.signedBytes())
 }
 
-// Why an order is not obeyed.
+// Errors for an order that a box rejects.
 var (
 	errUnauthorizedOrder = errors.New("not an order of a keeper of this circle")
 	errStaleOrder        = errors.New("the order is old, or the clocks differ")
 	errWrongHouse        = errors.New("the order is for another house")
 )
 
-// check says why a box does not obey the order, nil when it does.
+// check returns the reason why the box self must reject the order, or nil if the order is valid.
 func (o Order) check(r *roster.State, self ident.BoxID, now time.Time) error {
 	me, _ := r.Box(self)
 	age := now.Sub(time.UnixMilli(o.Time))
@@ -68,7 +69,7 @@ func (o Order) check(r *roster.State, self ident.BoxID, now time.Time) error {
 	return nil
 }
 
-// isKeeperKey reports whether a key is that of a keeper of an active box.
+// isKeeperKey reports whether key belongs to the keeper of an active box.
 func isKeeperKey(r *roster.State, key []byte) bool {
 	for _, b := range r.Members() {
 		if ed25519.PublicKey(key).Equal(b.KeeperKey) {
@@ -78,36 +79,37 @@ func isKeeperKey(r *roster.State, key []byte) bool {
 	return false
 }
 
-// Report is what came of a drill, signed by the keeper who began it.
+// Report is the result of a drill, signed by the keeper who started it.
 type Report struct {
 	Order        Order         `cbor:"1,keyasint"`
 	House        string        `cbor:"2,keyasint"`
-	Keeper       string        `cbor:"3,keyasint"` // the name of who began it
+	Keeper       string        `cbor:"3,keyasint"` // name of the keeper who started the drill
 	StartedAt    int64         `cbor:"4,keyasint"` // milliseconds since the Unix epoch
 	EndedAt      int64         `cbor:"5,keyasint"`
-	WentOffline  bool          `cbor:"6,keyasint,omitempty"` // the house was not in reach meanwhile
-	Recovered    bool          `cbor:"7,keyasint,omitempty"` // and was again, by itself
+	WentOffline  bool          `cbor:"6,keyasint,omitempty"` // the house was offline during the probes
+	Recovered    bool          `cbor:"7,keyasint,omitempty"` // the house came back online by itself
 	ProbeResults []ProbeResult `cbor:"8,keyasint,omitempty"`
 	Sig          []byte        `cbor:"9,keyasint,omitempty"`
 }
 
-// ProbeResult is what one box of another house showed while the house was silent.
+// ProbeResult records which operations succeeded on a box of another house while the target house
+// was offline.
 type ProbeResult struct {
 	Box            string `cbor:"1,keyasint"`
 	House          string `cbor:"2,keyasint"`
 	LoginOK        bool   `cbor:"3,keyasint,omitempty"`
 	ReadOK         bool   `cbor:"4,keyasint,omitempty"`
 	WriteOK        bool   `cbor:"5,keyasint,omitempty"`
-	Copies         int    `cbor:"6,keyasint,omitempty"` // houses that had what was written when it was answered
-	DurationMillis int64  `cbor:"7,keyasint,omitempty"` // that all of it took
-	Failure        string `cbor:"8,keyasint,omitempty"` // what did not work; for a helper, in any words
+	Copies         int    `cbor:"6,keyasint,omitempty"` // houses that had the write when it was acknowledged
+	DurationMillis int64  `cbor:"7,keyasint,omitempty"` // duration of the whole probe
+	Failure        string `cbor:"8,keyasint,omitempty"` // what failed, as free-form text for troubleshooting
 }
 
-// Passed reports whether the box showed everything.
+// Passed reports whether logging in, reading and writing all succeeded.
 func (p ProbeResult) Passed() bool { return p.LoginOK && p.ReadOK && p.WriteOK }
 
-// Passed reports whether the house was silent and came back, and every other box
-// showed that people carry on.
+// Passed reports whether the house went offline and came back, and the probe passed on every other
+// box.
 func (r Report) Passed() bool {
 	for _, p := range r.ProbeResults {
 		if !p.Passed() {
@@ -124,11 +126,11 @@ func (r Report) signedBytes() []byte {
 
 func (r *Report) sign(key ident.Key) { r.Sig = key.Sign(reportSignaturePurpose, r.signedBytes()) }
 
-// maxReportSize bounds a report, in bytes.
+// maxReportSize is the maximum size of an encoded report, in bytes.
 const maxReportSize = 64 << 10
 
-// DecodeReport reads a report and checks that it bears the signature of the keeper
-// who ordered the drill. Whether that was one of this circle, its caller judges.
+// DecodeReport decodes a report and verifies that the keeper who ordered the drill has signed it.
+// The caller must check that this keeper belongs to the circle.
 func DecodeReport(b []byte) (r Report, err error) {
 	if len(b) > maxReportSize {
 		return r, fmt.Errorf("report of %d bytes: %w", len(b), wire.ErrTooLarge)

@@ -23,7 +23,8 @@ func testKey(t testing.TB, n byte) ident.Key {
 
 var testTime = time.Date(2026, 11, 12, 12, 0, 0, 0, time.UTC)
 
-// singleBoxRoster is a circle of box 1 in one house, kept by the key 2.
+// singleBoxRoster returns the roster of a circle with one house and the box 1, whose keeper has the
+// key 2.
 func singleBoxRoster(t *testing.T) *roster.State {
 	t.Helper()
 	r, err := roster.Replay([]roster.Change{roster.NewCreateCircle(roster.CreateCircleBody{
@@ -36,7 +37,8 @@ func singleBoxRoster(t *testing.T) *roster.State {
 	return r
 }
 
-// An order holds only as it was signed, by a keeper, for this house and about now.
+// An order is valid only if it is unmodified, signed by a keeper, addressed to this house, and
+// recent.
 func TestOrder_Check(t *testing.T) {
 	r := singleBoxRoster(t)
 	good := func() Order { return Order{Circle: r.Circle(), House: "0000000000000001", Time: testTime.UnixMilli()} }
@@ -90,7 +92,7 @@ func TestReport_Summary(t *testing.T) {
 	}
 }
 
-// Every refusal has a sentence with what happened, that nothing changed, and what to do.
+// The explanation of every refusal says what happened, that nothing was changed, and what to do.
 func TestExplain_CoversEveryRefusal(t *testing.T) {
 	for _, err := range []error{
 		ErrOneHouse, ErrOwnHouse, ErrNoHouse, ErrCircleDegraded, ErrAlreadyRunning,
@@ -106,7 +108,7 @@ func TestExplain_CoversEveryRefusal(t *testing.T) {
 	}
 }
 
-// FuzzReport: whatever comes, only what its keeper signed is a report.
+// FuzzReport checks that DecodeReport accepts only reports that the keeper has signed.
 func FuzzReport(f *testing.F) {
 	good := wire.MustMarshal(signedReport(f))
 	f.Add(good)

@@ -13,8 +13,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// probe shows that somebody who logged in elsewhere is known here, reads what was
-// written before, and writes.
+// probe verifies that this box accepts a session from another box, can read a file that was written
+// before the outage, and can write a file.
 func (d *Runner) probe(ctx context.Context, q drillRequest) (p ProbeResult) {
 	start := time.Now()
 	p.Box, p.House = d.boxAndHouseNames()
@@ -49,11 +49,11 @@ func (d *Runner) probe(ctx context.Context, q drillRequest) (p ProbeResult) {
 	return p
 }
 
-// truncateMessage bounds what goes into a report.
+// truncateMessage limits the length of an error message that goes into a report.
 func truncateMessage(s string) string { return strings.ToValidUTF8(s[:min(len(s), 500)], "") }
 
 func (d *Runner) boxAndHouseNames() (box, house string) {
-	_ = d.readState(func(_ circlestate.View, r *roster.State) error { // without a circle there are none
+	_ = d.readState(func(_ circlestate.View, r *roster.State) error { // a box without a circle has no names
 		me, _ := r.Box(d.cfg.Box)
 		h, _ := r.House(me.House)
 		box, house = me.Name, h.Name
@@ -75,7 +75,8 @@ func verifyRead(ctx context.Context, fs *space.FS, path, want string) error {
 	return err
 }
 
-// verifyWrite writes a file, reads it again, and takes it away.
+// verifyWrite writes a file, reads it back and removes it. It returns how many houses had the write
+// when it was acknowledged.
 func verifyWrite(ctx context.Context, fs *space.FS, path string) (copies int, err error) {
 	const text = "People carried on here while another house played dead.\n"
 	a, err := fs.Put(ctx, path, strings.NewReader(text), space.PutOptions{Size: int64(len(text))})

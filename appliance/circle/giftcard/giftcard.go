@@ -1,6 +1,7 @@
-// Package giftcard makes the page that is printed and handed over with a box: what to
-// do in three pictures, a QR code that opens the box, and the code that claims it. It
-// never bears the ticket, which is on the box's own card. It is pure.
+// Package giftcard renders the printed card that comes with a gift, which is a box that was
+// prepared for somebody else. The card shows the setup steps in three pictures, a QR code that
+// opens the box's web interface, and the code that claims the box. It never contains the ticket
+// that admits the box to the circle; the ticket is on the box's SD card. The package does no I/O.
 package giftcard
 
 import (
@@ -15,29 +16,29 @@ import (
 	"redhen/provision/qr"
 )
 
-// BoxURL is what the QR code opens, on a phone in the house of the box.
+// BoxURL is the URL in the QR code. It works on a phone that is in the same house as the box.
 const BoxURL = "http://redhen.local/"
 
-// Card is what stands on the page. House and Code are needed.
+// Card is the content of the printed card. House and ClaimCode are required.
 type Card struct {
-	House       string    // where the box will stand
-	Circle      string    // whose it becomes; may be empty
-	Giver       string    // whom to call; may be empty
-	ClaimCode   string    // claim code, as it is shown
-	WifiName    string    // name of the network that the box joins by itself; empty: it needs the cable
-	Expires     time.Time // until when it must have been plugged in; in the giver's time zone; zero: the card does not say
-	PreApproved bool      // the giver need not say yes
+	House       string    // the house that the box goes to
+	Circle      string    // the circle that the box joins; may be empty
+	Giver       string    // the person to call; may be empty
+	ClaimCode   string    // formatted for display
+	WifiName    string    // the network that the box joins by itself; empty if it needs a cable
+	Expires     time.Time // deadline for plugging the box in, in the giver's time zone; omitted if zero
+	PreApproved bool      // the giver does not have to approve the box
 
-	// HotspotName and HotspotPassword are of the network that the box opens itself while it is on
-	// no other; empty: it opens none.
+	// HotspotName and HotspotPassword describe the Wi-Fi hotspot that the box opens while it is not
+	// on any other network. They are empty if the box opens no hotspot.
 	HotspotName, HotspotPassword string
 }
 
 //go:embed card.html
 var cardTemplate string
 
-// RenderHTML returns the page in a language, whole in itself: it loads nothing, and is made for
-// paper, on one side of which it fits.
+// RenderHTML renders the card in the translator's language. The page is self-contained and loads
+// nothing. It is designed to be printed on one side of a sheet of paper.
 func RenderHTML(c Card, translator *i18n.Translator) ([]byte, error) {
 	if c.House == "" || c.ClaimCode == "" {
 		return nil, errors.New("gift card: house or code is missing")

@@ -47,7 +47,8 @@ func TestRenderHTML_ContainsAllInstructions(t *testing.T) {
 	}
 }
 
-// Who writes a card from a ticket alone knows neither the circle nor until when it holds.
+// A card that is made from a ticket alone names neither the circle nor an expiry date, because both
+// are unknown.
 func TestRenderHTML_OmitsUnknownFields(t *testing.T) {
 	got := mustRender(t, Card{House: "Mill Lane", ClaimCode: "ABCD-2345"})
 	if !strings.Contains(got, "A box for Mill Lane") || strings.Contains(got, "belongs to") || strings.Contains(got, "before") {
@@ -55,7 +56,7 @@ func TestRenderHTML_OmitsUnknownFields(t *testing.T) {
 	}
 }
 
-// The code on the paper opens the box: what is printed is the drawing that a reader reads.
+// The card contains the expected QR code, and a QR reader decodes that code to the URL of the box.
 func TestRenderHTML_QRCodeEncodesBoxURL(t *testing.T) {
 	drawn, err := qr.Encode(BoxURL)
 	if err != nil {
@@ -73,7 +74,8 @@ func TestRenderHTML_QRCodeEncodesBoxURL(t *testing.T) {
 	}
 }
 
-// It is opened by whatever program prints it: nothing is fetched, nothing runs.
+// Any application may open the card to print it, so the card must not fetch resources or run
+// scripts.
 func TestRenderHTML_IsSelfContained(t *testing.T) {
 	got := mustRender(t, sampleCard())
 	for _, bad := range []string{"<script", "src=", "@import", "url(", "<link", "ticket"} {

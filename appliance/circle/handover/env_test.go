@@ -20,15 +20,17 @@ import (
 	"redhen/provision/p2p/p2ptest"
 )
 
-// testInheritanceDelay stands for 30 days of running time. The 30 days of the date pass while all boxes are off.
+// testInheritanceDelay replaces the 30 days of running time. The 30 calendar days pass while all
+// boxes are switched off.
 const testInheritanceDelay = time.Minute
 
-// testEnv is a circle of whole boxes with pages: ada keeps oak, bert mill, carl hill. Zoe has none.
+// testEnv is a circle of complete boxes with their web interface. Ada keeps oak, bert keeps mill
+// and carl keeps hill. Zoe keeps no box.
 type testEnv struct {
 	*appliancetest.Env
 	t               *testing.T
 	oak, mill, hill *appliancetest.Box
-	screen          *fakeScreen // of the box that starts next
+	screen          *fakeScreen // attached to the next box that starts
 }
 
 func runInCircle(t *testing.T, houses int, scenario func(t *testing.T, w *testEnv)) {
@@ -59,7 +61,7 @@ func (w *testEnv) configureBox(_ *appliancetest.Box, cfg *appliance.Config) {
 	cfg.InheritanceDelay, cfg.PasswordHashCost = testInheritanceDelay, account.HashCost{Passes: 1, MemoryKiB: 64}
 }
 
-// powerOffFor has all boxes off while the date moves on: to them it jumps.
+// powerOffFor stops all boxes, lets d pass and starts them again. The boxes see their clocks jump.
 func (w *testEnv) powerOffFor(d time.Duration) {
 	for _, b := range w.Boxes() {
 		b.Stop()
@@ -70,9 +72,9 @@ func (w *testEnv) powerOffFor(d time.Duration) {
 	}
 }
 
-// keeperOf is the login name of the keeper of a box, as another box knows it.
+// keeperOf returns the login name of the keeper of a box, as the box at knows it.
 func (w *testEnv) keeperOf(box string, at *appliancetest.Box) string {
-	s, _ := at.HandoverManager().State() // nobody, while the box starts
+	s, _ := at.HandoverManager().State() // the state is empty while the box starts
 	for _, k := range s.Keepers {
 		for _, b := range k.Boxes {
 			if b.Name == box {
@@ -83,7 +85,7 @@ func (w *testEnv) keeperOf(box string, at *appliancetest.Box) string {
 	return ""
 }
 
-// browserUser is somebody with a browser that runs no scripts, at one house after another.
+// browserUser is a user with a browser that runs no scripts. The user can move from house to house.
 type browserUser struct {
 	env             *testEnv
 	login, password string
@@ -95,7 +97,7 @@ func (w *testEnv) anonymousUser(at *appliancetest.Box) *browserUser {
 	return &browserUser{env: w, browser: at.NewBrowser()}
 }
 
-// logIn has somebody log in with their first password.
+// logIn logs a user in with their initial password.
 func (w *testEnv) logIn(login string, at *appliancetest.Box) *browserUser {
 	w.t.Helper()
 	return w.logInWith(login, appliancetest.PasswordFor(login), at)
@@ -113,7 +115,8 @@ func (p *browserUser) moveTo(house *appliancetest.Box) *browserUser {
 	return p
 }
 
-// send gives the other houses a moment to hear what was decided, and returns the status of the answer.
+// send sends a request and returns the status of the response. It first waits briefly so that the
+// other houses receive the latest commits.
 func (p *browserUser) send(method, path string, form url.Values, header ...string) int {
 	p.env.t.Helper()
 	time.Sleep(100 * time.Millisecond)
@@ -126,7 +129,7 @@ func (p *browserUser) send(method, path string, form url.Values, header ...strin
 	return got.Status
 }
 
-// sendWithBasicAuth is send with name and password, as programs do it.
+// sendWithBasicAuth is like send, but it uses HTTP Basic authentication as clients do.
 func (p *browserUser) sendWithBasicAuth(method, path string) int {
 	p.env.t.Helper()
 	return p.send(method, path, nil, "Depth", "0", "Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(p.login+":"+p.password)))
@@ -138,7 +141,7 @@ func (p *browserUser) open(path string) *browserUser {
 	return p
 }
 
-// post sends a form that no page need have offered.
+// post submits a form, whether or not a page has offered it.
 func (p *browserUser) post(path string, pairs ...string) *browserUser {
 	p.env.t.Helper()
 	p.send("POST", path, fillForm(url.Values{}, pairs))
@@ -171,7 +174,7 @@ func attr(n *html.Node, name string) string {
 	return ""
 }
 
-// findElement returns the first element of a kind that begins with a text.
+// findElement returns the first element with the given tag whose text starts with text.
 func (p *browserUser) findElement(tag, text string) *html.Node {
 	p.env.t.Helper()
 	for n := range p.page.Descendants() {
@@ -188,7 +191,7 @@ func (p *browserUser) clickLink(link string) *browserUser {
 	return p.open(attr(p.findElement("a", link), "href"))
 }
 
-// submit sends the form of a button, with its hidden fields and what was typed.
+// submit submits the form of a button, with its hidden fields and the typed values.
 func (p *browserUser) submit(button string, typed ...string) *browserUser {
 	p.env.t.Helper()
 	form, values := p.findElement("button", button), url.Values{}
@@ -204,7 +207,7 @@ func (p *browserUser) submit(button string, typed ...string) *browserUser {
 	return p
 }
 
-// submitWithPassword is press with the person's password.
+// submitWithPassword is like submit, but it also enters the user's password.
 func (p *browserUser) submitWithPassword(button string, typed ...string) *browserUser {
 	p.env.t.Helper()
 	return p.submit(button, append(typed, "password", p.password)...)
@@ -230,14 +233,15 @@ func (p *browserUser) wantNoText(texts ...string) *browserUser {
 	return p
 }
 
-// createResetLink makes the link to a new password for somebody.
+// createResetLink creates a password reset link for another user.
 func (p *browserUser) createResetLink(login string) string {
 	p.env.t.Helper()
 	p.open("/circle/help?who=" + login).submitWithPassword("Make the link")
 	return regexp.MustCompile(`/reset/[\w-]+`).FindString(textOf(p.findElement("textarea", "")))
 }
 
-// helpResetPassword has somebody choose a new password by the person's link, and returns them logged in there.
+// helpResetPassword lets another user choose a new password through a link from p. It returns that
+// user, logged in at the same box.
 func (p *browserUser) helpResetPassword(login string) *browserUser {
 	p.env.t.Helper()
 	helped := p.env.anonymousUser(p.browser.TargetBox)
@@ -245,7 +249,8 @@ func (p *browserUser) helpResetPassword(login string) *browserUser {
 	return helped.open(p.createResetLink(login)).submitWithPassword("Change it").wantText("Your new password holds.")
 }
 
-// resetPasswordAt sets a password as the card of a box and its command line do, and logs in there.
+// resetPasswordAt resets a password as a file on the SD card or the command line of a box does, and
+// logs the user in at that box.
 func (w *testEnv) resetPasswordAt(at *appliancetest.Box, login string) *browserUser {
 	w.t.Helper()
 	if err := at.Circle().ResetPassword(w.t.Context(), login, "set with the box in hand"); err != nil {
@@ -254,7 +259,7 @@ func (w *testEnv) resetPasswordAt(at *appliancetest.Box, login string) *browserU
 	return w.logInWith(login, "set with the box in hand", at)
 }
 
-// pendingTransferID is the ID of the one matter that waits.
+// pendingTransferID returns the ID of the only pending transfer.
 func (w *testEnv) pendingTransferID(at *appliancetest.Box) string {
 	w.t.Helper()
 	s, err := at.HandoverManager().State()

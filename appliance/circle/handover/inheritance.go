@@ -11,18 +11,21 @@ import (
 )
 
 const (
-	// signOfLifeTimeout is how long a person's page waits for the circle to hear that they live.
+	// signOfLifeTimeout is how long a user's page request waits for the circle to commit their sign
+	// of life.
 	signOfLifeTimeout    = 3 * time.Second
 	signOfLifeRetryDelay = 10 * time.Second
-	// maxTimerInterval is how often days are counted and kept: so much is lost when the power goes.
+	// maxTimerInterval is the longest interval at which the inheritance timers are advanced and
+	// saved. A power failure loses at most this much time.
 	maxTimerInterval = 10 * time.Minute
 )
 
-// RecordSignOfLife is told that a person has shown themselves. It ends all that takes them for dead: at once,
-// or as soon as this box is with the others again, also after a restart.
+// RecordSignOfLife records that a user has been active, which cancels all inheritance claims
+// against them. The claims are cancelled immediately or, if this box is partitioned, as soon as it
+// reconnects, even after a restart.
 func (t *Manager) RecordSignOfLife(id ident.AccountID) {
 	partitioned, relevant := t.cfg.Node.Partitioned(), false
-	_ = t.readState(func(v circlestate.View) error { // without a circle nobody inherits
+	_ = t.readState(func(v circlestate.View) error { // without a circle there are no inheritance claims
 		_, isKeeper := v.Roster().KeeperKey(id)
 		relevant = isKeeper && v.Level() >= MinFormatLevel && (partitioned || len(v.InheritanceClaims(id)) > 0)
 		return nil
@@ -37,7 +40,8 @@ func (t *Manager) RecordSignOfLife(id ident.AccountID) {
 	}
 }
 
-// reportSignsOfLife tells the circle the signs of life that were noted, and reports whether none is left.
+// reportSignsOfLife proposes the recorded signs of life to the circle and reports whether all of
+// them were committed.
 func (t *Manager) reportSignsOfLife(ctx context.Context) (reported bool) {
 	ctx, cancel := context.WithTimeout(ctx, signOfLifeTimeout)
 	defer cancel()
@@ -54,8 +58,8 @@ func (t *Manager) reportSignsOfLife(ctx context.Context) (reported bool) {
 	return true
 }
 
-// Run tells signs of life, completes inheritances and follows a change of this box's keeper,
-// until ctx ends; it returns nil.
+// Run reports signs of life, completes inheritances, and reacts to a change of this box's keeper.
+// It returns nil when ctx is done.
 func (t *Manager) Run(ctx context.Context) error {
 	interval := min(maxTimerInterval, t.cfg.InheritanceDelay/10)
 	var previous roster.Box
@@ -63,9 +67,9 @@ func (t *Manager) Run(ctx context.Context) error {
 		changed, timer := t.cfg.Node.CircleChanged(), (<-chan time.Time)(nil)
 		previous = t.revokeTicketsOnKeeperChange(previous)
 		reported := t.reportSignsOfLife(ctx)
-		elapsed := min(time.Since(last), 2*interval) // however long the machine slept
+		elapsed := min(time.Since(last), 2*interval) // capped, in case the machine was suspended
 		if last = time.Now(); !reported || t.cfg.Node.Partitioned() {
-			elapsed = 0 // elsewhere, the keeper may be logging in
+			elapsed = 0 // the keeper may be logging in at another box
 		}
 		if t.advanceInheritances(ctx, elapsed, interval) {
 			timer = time.After(interval)
@@ -83,8 +87,9 @@ func (t *Manager) Run(ctx context.Context) error {
 	}
 }
 
-// advanceInheritances adds to the running time of the inheritances that wait for their day, completes those
-// that have waited for long enough, and reports whether there are any.
+// advanceInheritances adds elapsed to the timers of the inheritances that are waiting for their due
+// date, and completes those that have waited long enough. It reports whether any inheritance was
+// waiting.
 func (t *Manager) advanceInheritances(ctx context.Context, elapsed, interval time.Duration) bool {
 	var waiting []circlestate.Petition
 	err := t.readState(func(v circlestate.View) error {
@@ -106,15 +111,16 @@ func (t *Manager) advanceInheritances(ctx context.Context, elapsed, interval tim
 		if p := waiting[i]; elapsed > 0 && waited >= t.cfg.InheritanceDelay && now >= p.DueAt {
 			cmd := circlestate.Command{Time: now, SignPetition: &circlestate.SignPetition{Change: p.Change, ElapsedDueAt: p.DueAt}}
 			if _, err := t.cfg.Node.ProposeCommand(ctx, cmd); err != nil && ctx.Err() == nil {
-				t.cfg.Logger.Warn("complete an inheritance", "err", err) // it is tried again
+				t.cfg.Logger.Warn("complete an inheritance", "err", err) // the next round retries
 			}
 		}
 	}
 	return len(waiting) > 0
 }
 
-// revokeTicketsOnKeeperChange takes back the invites for boxes when this one is no longer kept as it was, and
-// returns how it is kept now. A gift would join in the new keeper's name, and ask nobody.
+// revokeTicketsOnKeeperChange revokes the open tickets of this box if its keeper differs from the
+// keeper in previous, and returns the box's current roster entry. Otherwise a gift could join in
+// the new keeper's name without anybody's approval.
 func (t *Manager) revokeTicketsOnKeeperChange(previous roster.Box) roster.Box {
 	me, ok := t.cfg.Circle.Roster().Box(t.cfg.Key.BoxID())
 	if !ok {
@@ -130,7 +136,7 @@ func (t *Manager) revokeTicketsOnKeeperChange(previous roster.Box) roster.Box {
 		}
 		if err := inviter.Revoke(issued.ID); err != nil {
 			t.cfg.Logger.Warn("take back an invite of the last keeper", "err", err)
-			return previous // once more, at the next news
+			return previous // retry at the next change of the circle state
 		}
 	}
 	return me

@@ -10,7 +10,7 @@ import (
 
 const month = 30 * 24 * time.Hour
 
-// claimInheritance has somebody ask for the box of ada, who stands first on the page.
+// claimInheritance claims the box of ada, who is the first keeper on the page.
 func (p *browserUser) claimInheritance() *browserUser {
 	p.env.t.Helper()
 	return p.open("/keepers").clickLink("After a death").wantText("Has ada died?").submitWithPassword("I am the heir").wantText("You have signed.")
@@ -34,14 +34,15 @@ func TestInheritance_CompletesAfterThirtyDays(t *testing.T) {
 			p.open("/").wantText("to inherit oak at Oak Street from ada", "by itself on 31 January 2000")
 		}
 
-		// What goes on by itself is no sign of life.
+		// Automatic requests are not a sign of life.
 		if got := ada.sendWithBasicAuth("PROPFIND", "/dav/ada/"); got != http.StatusMultiStatus {
 			t.Errorf("her laptop gets %d", got)
 		}
 		ada.send("GET", "/", nil, "Accept", "*/*")
 		w.pendingTransferID(w.oak)
 
-		// Clocks that leap ahead shorten nothing, and a restart loses little.
+		// A clock that jumps ahead does not shorten the waiting period, and a restart loses little
+		// of the counted time.
 		w.powerOffFor(month + time.Hour)
 		time.Sleep(testInheritanceDelay * 3 / 4)
 		w.powerOffFor(time.Second)
@@ -86,7 +87,7 @@ func TestInheritance_SignOfLifeSurvivesPartitionAndCrash(t *testing.T) {
 		zoe.claimInheritance()
 		bert.confirmInheritance()
 		carl.confirmInheritance()
-		w.logIn("ada", w.oak) // which knows of nothing
+		w.logIn("ada", w.oak) // oak does not know of the claim
 		w.oak.Crash()
 		w.oak.Start()
 		w.WaitUntil("it ends", 2*time.Minute, func() bool { s, err := w.mill.HandoverManager().State(); return err == nil && len(s.Transfers) == 0 })

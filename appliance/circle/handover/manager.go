@@ -1,6 +1,10 @@
-// Package handover gives a box another keeper while it runs: when it is handed on, when its keeper
-// has a new password, and after a death. It tells who is asked for what, has them sign, and
-// counts the days of an inheritance. See DESIGN.md.
+// Package handover changes the keeper of a running box. It covers three cases: the keeper gives the
+// box to another user, the keeper needs a new signing key after a password reset (a rekey), or the
+// keeper has died and an heir inherits the box.
+//
+// Each case is a petition: a change of the roster, the chain of signed membership changes, that
+// waits for signatures. The package reports who has to sign what, collects the signatures, and
+// counts the waiting period of an inheritance. See DESIGN.md.
 package handover
 
 import (
@@ -17,10 +21,11 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// MinFormatLevel is what a circle must have agreed to before a box gets another keeper.
+// MinFormatLevel is the format level that a circle must have agreed on before a box can get another
+// keeper.
 const MinFormatLevel = 2
 
-// Node has the records of the circle; *raftnode.Node does.
+// Node gives access to the circle state. [*raftnode.Node] implements it.
 type Node interface {
 	ViewCircleState(fn func(circlestate.View) error) error
 	ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
@@ -28,29 +33,29 @@ type Node interface {
 	Partitioned() bool
 }
 
-// Config is what a Torch stands on. All but the last two fields are needed.
+// Config holds the dependencies of a [Manager]. All fields except the last two are required.
 type Config struct {
 	Key       ident.Key
-	StateFile string // where it keeps its notes
+	StateFile string // path of the state file
 	Node      Node
 	Circle    *circle.Circle
 	Accounts  *account.Authenticator
 	Logger    *slog.Logger
 
-	Now func() time.Time // as other boxes share it; nil: time.Now
-	// InheritanceDelay is for how long this box runs before an inheritance is complete; 0 = directory.InheritanceDelay.
-	// The date must have come, too.
+	Now func() time.Time // the clock shared with other boxes; nil means time.Now
+	// InheritanceDelay is how long this box must run before an inheritance takes effect. Zero means
+	// [circlestate.InheritanceDelay]. The due date must have passed as well.
 	InheritanceDelay time.Duration
 }
 
-// Manager is safe for concurrent use.
+// Manager transfers a box to a new keeper. It is safe for concurrent use.
 type Manager struct {
 	cfg    Config
 	store  *stateStore
-	wakeup chan struct{} // capacity 1: there is a sign of life to tell
+	wakeup chan struct{} // capacity 1; signals that there is a sign of life to report
 }
 
-// New returns a Torch. Inheritances come to pass only while Run runs.
+// New returns a Manager. Inheritances take effect only while [Manager.Run] is running.
 func New(cfg Config) *Manager {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
@@ -59,25 +64,26 @@ func New(cfg Config) *Manager {
 	return &Manager{cfg: cfg, store: openStateStore(cfg.StateFile, cfg.Logger), wakeup: make(chan struct{}, 1)}
 }
 
-// RefusedError is why something was not asked of the circle.
+// RefusedError says why a request was refused before it was proposed to the circle.
 type RefusedError struct {
-	messageKey    string // of its words
-	userName      string // of whom it is about
-	outdatedBoxes []Box  // that must be updated first
+	messageKey    string // selects the translated message
+	userName      string // the user that the message is about
+	outdatedBoxes []Box  // the boxes that must be updated first
 }
 
-// Code names the reason, and never changes.
+// Code returns a stable code for the reason.
 func (r *RefusedError) Code() string { return strings.TrimPrefix(r.messageKey, "torch.no.") }
 
-// Error names the code.
+// Error returns a message that contains the code.
 func (r *RefusedError) Error() string { return "torch: " + r.Code() }
 
-// Translate tells a person what is in the way, and the one thing to do.
+// Translate tells a user what prevents the request and what to do next.
 func (r *RefusedError) Translate(w *i18n.Translator) string {
 	return w.Translate(r.messageKey, "name", r.userName, "boxes", formatOutdatedBoxes(w, r.outdatedBoxes))
 }
 
-// readState reads the directory.
+// readState calls fn with a view of the circle state. It returns [circle.ErrNoCircle] if this box
+// is not in a circle.
 func (t *Manager) readState(fn func(circlestate.View) error) error {
 	return t.cfg.Node.ViewCircleState(func(v circlestate.View) error {
 		if v.Roster() == nil {

@@ -7,7 +7,7 @@ import (
 	"redhen/provision/ident"
 )
 
-// FormatUserNames lists people in a sentence.
+// FormatUserNames formats the names of users as a list in a sentence.
 func FormatUserNames(w *i18n.Translator, users []User) string {
 	var names []string
 	for _, p := range users {
@@ -16,7 +16,7 @@ func FormatUserNames(w *i18n.Translator, users []User) string {
 	return w.JoinList(names)
 }
 
-// FormatBoxes lists boxes with their houses in a sentence.
+// FormatBoxes formats boxes and their houses as a list in a sentence.
 func FormatBoxes(w *i18n.Translator, boxes []Box) string {
 	var places []string
 	for _, b := range boxes {
@@ -33,7 +33,7 @@ func formatOutdatedBoxes(w *i18n.Translator, boxes []Box) string {
 	return w.JoinList(list)
 }
 
-// DescribeOutdatedBoxes says whose boxes must be updated first; empty: nobody's.
+// DescribeOutdatedBoxes says whose boxes must be updated first. It returns "" if there are none.
 func (s State) DescribeOutdatedBoxes(w *i18n.Translator) string {
 	if len(s.OutdatedBoxes) == 0 {
 		return ""
@@ -41,9 +41,9 @@ func (s State) DescribeOutdatedBoxes(w *i18n.Translator) string {
 	return w.Translate("torch.no.old-box", "boxes", formatOutdatedBoxes(w, s.OutdatedBoxes))
 }
 
-// Heading says what a matter is about, to a person or to nobody in particular.
+// Heading returns a heading for a transfer, addressed to the user to or to no user in particular.
 func (m PendingTransfer) Heading(w *i18n.Translator, to ident.AccountID) string {
-	keys := map[TransferKind][3]string{ // to anybody, to the new keeper, to the old one
+	keys := map[TransferKind][3]string{ // for any reader, for the new keeper, for the old keeper
 		KindHandover:    {"torch.head.hand", "torch.head.hand.to", "torch.head.hand.from"},
 		KindRekey:       {"torch.head.regain", "torch.head.regain.to"},
 		KindInheritance: {"torch.head.inherit", "torch.head.inherit.to", "torch.head.inherit.from"},
@@ -58,7 +58,7 @@ func (m PendingTransfer) Heading(w *i18n.Translator, to ident.AccountID) string 
 	return i18n.Capitalize(w.Translate(key, "from", m.From.Name, "to", m.To.Name, "place", FormatBoxes(w, m.Boxes)))
 }
 
-// DescribeProgress says what a matter waits for; dates are told in now's location.
+// DescribeProgress says what a transfer is waiting for. Dates are shown in the time zone of now.
 func (m PendingTransfer) DescribeProgress(w *i18n.Translator, to ident.AccountID, now time.Time) string {
 	switch {
 	case m.Kind == KindInheritance && to == m.From.ID:
@@ -77,7 +77,7 @@ func (m PendingTransfer) DescribeProgress(w *i18n.Translator, to ident.AccountID
 	return w.Translate("torch.waits.all", "names", FormatUserNames(w, m.PendingSigners))
 }
 
-// DescribeKeyStatus tells others whether a keeper can sign.
+// DescribeKeyStatus tells other users whether the keeper can sign.
 func (k Keeper) DescribeKeyStatus(w *i18n.Translator) string {
 	if k.KeyStatus.Step == StepKeyValid {
 		return w.Translate("torch.can")
@@ -85,7 +85,7 @@ func (k Keeper) DescribeKeyStatus(w *i18n.Translator) string {
 	return w.Translate("torch.cannot")
 }
 
-// Describe tells how an inheritance ended, to a person.
+// Describe tells the user to how an inheritance claim ended.
 func (o InheritanceOutcome) Describe(w *i18n.Translator, to ident.AccountID) (head, text string) {
 	args := []any{"from", o.From.Name, "to", o.To.Name, "by", o.By.Name, "place", w.FormatPlace(o.Box, o.House)}
 	keys := [2]string{"torch.ended", "torch.ended.by"}

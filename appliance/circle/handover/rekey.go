@@ -14,25 +14,28 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// RekeyStep is how far a keeper is on the way back to their word. The texts are shown by --json and never change.
+// RekeyStep says how far a keeper has got in replacing a lost keeper key. The values appear in
+// --json output and must not change.
 type RekeyStep string
 
-// The steps.
+// The steps of a rekey.
 const (
-	StepKeyValid           RekeyStep = "counts"       // they have it
-	StepUpdateBoxes        RekeyStep = "update-first" // the circle is at level 1
-	StepResetPasswordAgain RekeyStep = "set-again"    // the password, at their own box: nobody could confirm this one
-	StepProvePresence      RekeyStep = "at-the-box"   // somebody shows that they are there
-	StepRequestRekey       RekeyStep = "ask"          // somebody was there, and has yet to ask
-	StepAwaitConfirmation  RekeyStep = "waits"        // for another keeper
+	StepKeyValid           RekeyStep = "counts"       // the keeper has a valid key
+	StepUpdateBoxes        RekeyStep = "update-first" // the circle is at format level 1
+	StepResetPasswordAgain RekeyStep = "set-again"    // nobody could confirm this password, so it must be set again at the keeper's own box
+	StepProvePresence      RekeyStep = "at-the-box"   // the keeper must prove that they are at the box
+	StepRequestRekey       RekeyStep = "ask"          // presence is proved, but the rekey has not been requested yet
+	StepAwaitConfirmation  RekeyStep = "waits"        // another keeper must confirm the request
 )
 
-// KeyStatus is whether a keeper can sign, and how they get there.
+// KeyStatus says whether a keeper can sign and, if not, what they have to do.
 type KeyStatus struct {
 	Step RekeyStep `json:"step"`
-	// Helper may know the password; nobody where it was set at the box, or that is not known.
+	// Helper is the keeper who may know the password. It is zero if the password was set at the box
+	// or if the helper is unknown.
 	Helper User `json:"helper,omitzero"`
-	// Witnesses are the keepers of whom one confirms it; Wordless: none of them can just now.
+	// Witnesses are the keepers of whom one must confirm the rekey. NoWitnessCanSign means that
+	// none of them can do so at the moment.
 	Witnesses        []User `json:"witnesses,omitempty"`
 	NoWitnessCanSign bool   `json:"wordless,omitempty"`
 }
@@ -62,9 +65,10 @@ func (r *stateReader) keyStatus(id ident.AccountID, pending []PendingTransfer) K
 	return w
 }
 
-// canConfirmRekey reports whether a keeper can confirm another's new password. Without their own word
-// their box does, where the circle has too few words left: but only if it was in their hands when
-// the password was set, so that no link leads to a second word.
+// canConfirmRekey reports whether a keeper can confirm the rekey of another keeper. If a keeper has
+// lost their own key, their box signs for them, provided that fewer than two keepers have a valid
+// key. Their password must also have been set at the box itself, so that a reset link never gives
+// the helper a second signature.
 func (r *stateReader) canConfirmRekey(id ident.AccountID) bool {
 	if r.HasKeeperKey(id) {
 		return true
@@ -81,17 +85,18 @@ func (r *stateReader) canConfirmRekey(id ident.AccountID) bool {
 
 const presenceCodePurpose = "redhen code of a box"
 
-// PresenceCode returns the digits that show that somebody is at this box; empty while its keeper needs
-// none. They stay the same until the next password, and must not be told for a password.
+// PresenceCode returns the digits with which the keeper proves that they are at this box. It
+// returns "" while the keeper needs no code. The code stays the same until the next password is
+// set. It must not be revealed to somebody just because they know the password.
 func (t *Manager) PresenceCode() (code string) {
-	_ = t.readState(func(v circlestate.View) error { // without a circle nobody needs one
+	_ = t.readState(func(v circlestate.View) error { // without a circle nobody needs a code
 		me, _ := v.Roster().Box(t.cfg.Key.BoxID())
 		next, hasPendingKey := v.PendingKeeperKey(me.Keeper)
 		if !hasPendingKey || me.Gift {
 			return nil
 		}
 		if k, _ := newStateReader(v).buildState(t.cfg.Now()).FindKeeper(me.Keeper); k.KeyStatus.Step == StepProvePresence {
-			sum := sha256.Sum256(t.cfg.Key.Sign(presenceCodePurpose, next.Key)) // that signature is shown to nobody
+			sum := sha256.Sum256(t.cfg.Key.Sign(presenceCodePurpose, next.Key)) // this signature is never revealed
 			code = fmt.Sprintf("%08d", binary.BigEndian.Uint64(sum[:])%100_000_000)
 		}
 		return nil
@@ -99,14 +104,16 @@ func (t *Manager) PresenceCode() (code string) {
 	return code
 }
 
-// CheckPresenceCode reports whether somebody has typed the Code. Nothing slows down guessing here.
+// CheckPresenceCode reports whether typed matches [Manager.PresenceCode]. It does not rate-limit
+// guesses.
 func (t *Manager) CheckPresenceCode(typed string) bool {
 	code := t.PresenceCode()
 	return code != "" && subtle.ConstantTimeCompare([]byte(code), []byte(strings.Join(strings.Fields(typed), ""))) == 1
 }
 
-// RequestRekey has the keeper of this box ask for their word; present says that they have shown to be
-// at the box. It returns how many keepers must confirm it: one, or none.
+// RequestRekey requests a new keeper key for the keeper of this box. The argument present means
+// that the keeper has proved that they are at the box. RequestRekey returns how many keepers must
+// confirm the request, which is one or zero.
 func (t *Manager) RequestRekey(ctx context.Context, user ident.AccountID, password string, present bool) (remaining int, err error) {
 	s, err := t.stateForChange()
 	if err != nil {
@@ -137,7 +144,8 @@ func (t *Manager) isKeeperOfThisBox(s State, user ident.AccountID) bool {
 	return ok && here.Keeper.ID == user
 }
 
-// CanIssueResetLink reports whether a keeper's link would lead somebody to a new password.
+// CanIssueResetLink reports whether a password reset link from the keeper by would work for the
+// account target.
 func (t *Manager) CanIssueResetLink(by, target ident.AccountID) (allowed bool) {
 	_ = t.readState(func(v circlestate.View) error { // without a circle there are no keepers
 		allowed = account.CanAuthorizeReset(v, by, target)

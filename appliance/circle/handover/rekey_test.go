@@ -15,7 +15,8 @@ import (
 
 const cannotSignText = "Since your new password you cannot sign."
 
-// Three keepers, one new password, one more fire.
+// In a circle of three keepers, one keeper resets their password and then the house of another
+// burns down.
 func TestRekey_AllowsDeclaringHouseLost(t *testing.T) {
 	runInCircle(t, 3, func(t *testing.T, w *testEnv) {
 		bert, carl := w.logIn("bert", w.mill), w.logIn("carl", w.mill)
@@ -33,7 +34,8 @@ func TestRekey_AllowsDeclaringHouseLost(t *testing.T) {
 		ada.open("/").wantNoText("as soon as you say so")
 		ada.open(gone).wantText("You cannot sign since your new password").wantNoText("you are one of them", "Your word is enough")
 
-		// The password alone, which the helper may know, gets no code and no word.
+		// The password alone, which the helper may know, neither reveals the presence code nor
+		// starts a rekey.
 		code := w.oak.HandoverManager().PresenceCode()
 		ada.clickLink("Get your word back").wantText("go to oak").wantNoText("Ask for my word")
 		ada.post("/keepers/word", "code", code, "password", ada.password).wantNoText("You have signed")
@@ -61,7 +63,8 @@ func TestRekey_HelperCannotConfirmWithTwoKeepers(t *testing.T) {
 		ada := bert.helpResetPassword("ada").moveTo(w.oak).open("/").clickLink("Get your word back").wantText("bert helped you", "redhen-reset.txt", "account password ada --reset")
 		ada.post("/keepers/word", "password", ada.password).wantNoText("You have signed")
 
-		// Neither does the helper get out of the record by another password, nor by their own box.
+		// The helper stays on record after a password change and after a reset at the helper's own
+		// box.
 		ada.open("/me").submit("Change it", "old-password", ada.password, "password", "yet another one").open("/").wantText("bert helped you")
 		w.resetPasswordAt(w.mill, "ada").wantText("bert helped you")
 		if code := w.oak.HandoverManager().PresenceCode(); code != "" {
@@ -74,14 +77,15 @@ func TestRekey_HelperCannotConfirmWithTwoKeepers(t *testing.T) {
 		bert.open("/").clickLink("Answer").submitWithPassword("Yes, it is ada")
 		ada.open("/").wantNoText(cannotSignText)
 
-		// Both forget: each has to be at their own box.
+		// Both keepers forget their passwords. Each must confirm at their own box.
 		ada, bert = w.resetPasswordAt(w.oak, "ada"), w.resetPasswordAt(w.mill, "bert")
 		bert.moveTo(w.oak).open("/").clickLink("Answer").wantText("only at a box of your own").wantNoText("Yes, it is ada")
 		bert.moveTo(w.mill).open("/").clickLink("Answer").submitWithPassword("Yes, it is ada").wantText("counts again")
 		ada.open("/").wantNoText(cannotSignText).clickLink("Answer").submitWithPassword("Yes, it is bert")
 		bert.open("/keepers").wantNoText("cannot sign")
 
-		// Too few are left to give a word back: the keeper of the burnt house signs.
+		// Too few houses are left to commit a rekey, so the keeper of the burnt house signs the
+		// takeover.
 		ada = bert.helpResetPassword("ada").moveTo(w.oak)
 		w.mill.Destroy()
 		time.Sleep(30 * time.Second)
@@ -101,13 +105,14 @@ func TestRekey_OnlyKeeperNeedsNoConfirmation(t *testing.T) {
 func TestRekey_ResetLinksGiveHelperNoSecondSignature(t *testing.T) {
 	runInCircle(t, 3, func(t *testing.T, w *testEnv) {
 		bert := w.logIn("bert", w.mill)
-		ada, carl := bert.helpResetPassword("ada"), bert.helpResetPassword("carl") // he is both, and visits their boxes
+		ada, carl := bert.helpResetPassword("ada"), bert.helpResetPassword("carl") // bert knows both passwords and visits both boxes
 		ada.moveTo(w.oak).open("/keepers/word").submitWithPassword("Ask for my word", "code", w.oak.HandoverManager().PresenceCode()).wantText("have a new password, too")
 		carl.moveTo(w.hill).post("/keepers/matter", "which", w.pendingTransferID(w.oak), "password", carl.password).wantText("You are not asked")
 		ada.post("/keepers/hand", "box", string(w.oak.ID()), "taker", "zoe", "password", ada.password).wantText("Get your word back first")
 		bert.open("/keepers/hand").submitWithPassword("Hand it on", "taker", "carl").wantText("carl cannot sign since a new password")
 
-		// A keeper without a word has a box that sets passwords, but leads to none.
+		// The box of a keeper who has lost their key can reset passwords, but such a reset does not
+		// allow a rekey.
 		w.resetPasswordAt(w.hill, "ada").wantText("cannot tell who helped you")
 		bert.open("/keepers").wantNoText("asks to sign again")
 	})
@@ -141,13 +146,13 @@ func TestRekey_KeeperOfLostBoxJoinsWithNewPassword(t *testing.T) {
 	})
 }
 
-// fakeScreen keeps what it shows.
+// fakeScreen is a display that keeps the last image that it was given.
 type fakeScreen struct{ last atomic.Pointer[image.RGBA] }
 
 func (*fakeScreen) Size() (int, int)             { return 800, 480 }
 func (s *fakeScreen) Show(img *image.RGBA) error { s.last.Store(img); return nil }
 
-// Rule: the code is on the screen, stays over a restart, and is another for each password.
+// The presence code is shown on the screen, survives a restart, and changes with each password.
 func TestPresenceCode_ShownOnScreen(t *testing.T) {
 	runInCircle(t, 3, func(t *testing.T, w *testEnv) {
 		bert := w.logIn("bert", w.mill)

@@ -11,7 +11,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// stateForChange is Look for somebody who wants to change something.
+// stateForChange is like [Manager.State] for a caller that wants to change something. It returns an
+// error if boxes must be updated first.
 func (t *Manager) stateForChange() (State, error) {
 	s, err := t.State()
 	if err == nil && len(s.OutdatedBoxes) > 0 {
@@ -20,7 +21,8 @@ func (t *Manager) stateForChange() (State, error) {
 	return s, err
 }
 
-// OfferBox has the keeper of a box sign that another is to keep it, who is then asked: so one more must sign.
+// OfferBox records the signature of a box's keeper that the user to should become its keeper. That
+// user is then asked to accept, so one more signature is needed.
 func (t *Manager) OfferBox(ctx context.Context, by ident.AccountID, box ident.BoxID, to ident.AccountID, password string) (remaining int, err error) {
 	s, err := t.stateForChange()
 	if err != nil {
@@ -33,7 +35,7 @@ func (t *Manager) OfferBox(ctx context.Context, by ident.AccountID, box ident.Bo
 		return 0, &RefusedError{messageKey: "torch.no.not-yours"}
 	case to == by:
 		return 0, &RefusedError{messageKey: "torch.no.yours"}
-	case offered && pending.To.ID == to: // sent twice
+	case offered && pending.To.ID == to: // the request was sent twice
 		return pending.SignaturesNeeded, nil
 	case offered:
 		return 0, &RefusedError{messageKey: "torch.no.offered", userName: pending.To.Name}
@@ -41,8 +43,8 @@ func (t *Manager) OfferBox(ctx context.Context, by ident.AccountID, box ident.Bo
 	return t.startTransfer(ctx, s, PendingTransfer{Kind: KindHandover, From: b.Keeper}, box, to, by, password)
 }
 
-// ClaimInheritance has an heir sign that the keeper of a box has died, and that all their boxes are to be the heir's.
-// It returns how many keepers must confirm it.
+// ClaimInheritance records an heir's signature that the keeper of a box has died and that all of
+// that keeper's boxes should pass to the heir. It returns how many keepers must confirm the claim.
 func (t *Manager) ClaimInheritance(ctx context.Context, heir ident.AccountID, box ident.BoxID, password string) (remaining int, err error) {
 	s, err := t.stateForChange()
 	if err != nil {
@@ -55,15 +57,16 @@ func (t *Manager) ClaimInheritance(ctx context.Context, heir ident.AccountID, bo
 		return 0, circle.ErrNoBox
 	case b.Keeper.ID == heir:
 		return 0, &RefusedError{messageKey: "torch.no.yours"}
-	case claimed && pending.From == b.Keeper: // sent twice
+	case claimed && pending.From == b.Keeper: // the request was sent twice
 		return pending.SignaturesNeeded, nil
-	case claimed: // or one person could take all places for petitions
+	case claimed: // otherwise one user could fill all petition slots
 		return 0, &RefusedError{messageKey: "torch.no.claimed", userName: pending.From.Name}
 	}
 	return t.startTransfer(ctx, s, PendingTransfer{Kind: KindInheritance, From: b.Keeper}, box, heir, heir, password)
 }
 
-// startTransfer writes the body of a matter, and has the first person sign it.
+// startTransfer builds the roster change for a new transfer and submits it with the first
+// signature.
 func (t *Manager) startTransfer(ctx context.Context, s State, m PendingTransfer, box ident.BoxID, to, by ident.AccountID, password string) (remaining int, err error) {
 	err = t.readState(func(v circlestate.View) error {
 		a, _ := v.Account(to)
@@ -89,7 +92,8 @@ func (t *Manager) startTransfer(ctx context.Context, s State, m PendingTransfer,
 	return t.submitSignature(ctx, s, m, by, password)
 }
 
-// Sign has somebody who is asked say yes to a matter, and returns how many more must.
+// Sign records the approval of a pending transfer by a user whose signature is wanted. It returns
+// how many more signatures are needed.
 func (t *Manager) Sign(ctx context.Context, user ident.AccountID, transferID, password string) (remaining int, err error) {
 	s, err := t.stateForChange()
 	if err != nil {
@@ -122,7 +126,8 @@ func (t *Manager) submitSignature(ctx context.Context, s State, m PendingTransfe
 	return t.cfg.Circle.SignPetition(ctx, change(m.body, key), key)
 }
 
-// CheckCanSign returns why somebody cannot sign a matter of a kind at this box, nil when they can.
+// CheckCanSign returns the reason why a user cannot sign a transfer of the given kind on this box,
+// or nil if they can.
 func (t *Manager) CheckCanSign(s State, kind TransferKind, user ident.AccountID) *RefusedError {
 	k, isKeeper := s.FindKeeper(user)
 	switch {
@@ -138,7 +143,8 @@ func (t *Manager) CheckCanSign(s State, kind TransferKind, user ident.AccountID)
 	return nil
 }
 
-// signingKey opens the key that signs for somebody: that of this box for a keeper who confirms without their word.
+// signingKey decrypts the key with which a user signs. A keeper who confirms a rekey but has lost
+// their own key signs with the key of this box.
 func (t *Manager) signingKey(ctx context.Context, s State, kind TransferKind, user ident.AccountID, password string) (ident.Key, error) {
 	if refused := t.CheckCanSign(s, kind, user); refused != nil {
 		return ident.Key{}, refused
@@ -154,7 +160,8 @@ func (t *Manager) signingKey(ctx context.Context, s State, kind TransferKind, us
 	return key, err
 }
 
-// Cancel has somebody whom a matter concerns take it back, or say no to it. One that is over already is no trouble.
+// Cancel withdraws or declines a pending transfer on behalf of a user who is involved in it. It is
+// not an error if the transfer has already ended.
 func (t *Manager) Cancel(ctx context.Context, user ident.AccountID, transferID string) error {
 	s, err := t.State()
 	m, ok := s.FindTransfer(transferID)

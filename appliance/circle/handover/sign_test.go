@@ -25,7 +25,7 @@ func TestHandover_TransfersBoxToNewKeeper(t *testing.T) {
 		bert.post("/keepers/matter", "which", w.pendingTransferID(w.oak), "password", bert.password).wantText("You are not asked")
 		bert.post("/keepers/end", "which", w.pendingTransferID(w.oak)).wantText("You are not asked")
 
-		// Either takes it back, also while the other has the form open.
+		// Either user can cancel the offer, even while the other has the form open.
 		zoe.open("/").wantText("ada wants to hand oak at Oak Street on to you.").clickLink("Answer")
 		ada.open("/").clickLink("Have a look").submit("Take it back").wantText("Everything stays as it was.")
 		zoe.submitWithPassword("Yes, I keep it").wantText("That waits no more")
@@ -33,7 +33,8 @@ func TestHandover_TransfersBoxToNewKeeper(t *testing.T) {
 		zoe.open("/").clickLink("Answer").submit("Say no")
 		ada.open("/").wantNoText("You are handing")
 
-		// What the old keeper has begun, and decided against the new one.
+		// The old keeper creates a reset link and a ticket, and refuses to store a user's files.
+		// The handover must undo all three.
 		link := ada.createResetLink("bert")
 		w.oak.CreateTicket()
 		ada.open("/box").submit("Save", "hold", "bert")
@@ -55,7 +56,7 @@ func TestHandover_TransfersBoxToNewKeeper(t *testing.T) {
 			}
 		}
 
-		// Two boxes are one word.
+		// A keeper with two boxes counts as one signer.
 		zoe.open("/keepers/hand").submitWithPassword("Hand it on", "taker", "bert")
 		bert.open("/").clickLink("Answer").submitWithPassword("Yes, I keep it")
 		if s, err := w.oak.HandoverManager().State(); err != nil || len(s.Keepers) != 1 || len(s.Keepers[0].Boxes) != 2 {

@@ -12,18 +12,18 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// State is who keeps what, and what waits, as far as this box knows.
+// State lists the keepers, their boxes and the pending transfers, as far as this box knows them.
 type State struct {
-	// OutdatedBoxes are the boxes that must be updated before anything here works.
+	// OutdatedBoxes lists the boxes that must be updated before any transfer is possible.
 	OutdatedBoxes []Box             `json:"behind,omitempty"`
 	Keepers       []Keeper          `json:"keepers"`
 	Transfers     []PendingTransfer `json:"matters,omitempty"`
 
-	Users          []User               `json:"-"` // all, by name
-	RecentOutcomes []InheritanceOutcome `json:"-"` // the latest for each keeper who was taken for dead
+	Users          []User               `json:"-"` // all users, sorted by name
+	RecentOutcomes []InheritanceOutcome `json:"-"` // the latest outcome for each keeper who was reported dead
 }
 
-// User is somebody with an account; zero is nobody.
+// User is a user with an account. The zero value means nobody.
 type User struct {
 	ID    ident.AccountID `json:"id"`
 	Login string          `json:"login"`
@@ -36,60 +36,65 @@ type Box struct {
 	Name   string      `json:"name"`
 	House  string      `json:"house"`
 	Keeper User        `json:"keeper"`
-	// UnclaimedGift waits for its keeper, and is its giver's until then.
+	// UnclaimedGift means that the box is an unclaimed gift. The giver is its keeper until the
+	// recipient claims it.
 	UnclaimedGift bool `json:"gift,omitempty"`
 }
 
-// Keeper is somebody who keeps boxes.
+// Keeper is a user who keeps at least one box.
 type Keeper struct {
 	User
 	Boxes     []Box     `json:"boxes"`
 	KeyStatus KeyStatus `json:"word"`
 }
 
-// TransferKind is a way in which a box gets another keeper. The texts are shown by --json and never change.
+// TransferKind says how a box gets another keeper or keeper key. The values appear in --json output
+// and must not change.
 type TransferKind string
 
-// The ways.
+// The kinds of transfers: a keeper gives a box to another user, a keeper replaces a key that was
+// lost in a password reset, or an heir inherits the boxes of a keeper who has died.
 const (
 	KindHandover    TransferKind = "hand"
 	KindRekey       TransferKind = "regain"
 	KindInheritance TransferKind = "inherit"
 )
 
-// PendingTransfer is a change of keeper that waits, for people or for its day.
+// PendingTransfer is a change of keeper that is waiting for signatures or for its due date.
 type PendingTransfer struct {
 	ID     string       `json:"id"`
 	Kind   TransferKind `json:"kind"`
 	Boxes  []Box        `json:"boxes"`
 	From   User         `json:"from"`
 	To     User         `json:"to"`
-	Helper User         `json:"helper,omitzero"` // may know the new password
+	Helper User         `json:"helper,omitzero"` // the keeper who helped with the reset and may know the new password
 	Signed []User       `json:"signed,omitempty"`
-	// PendingSigners are those whose signature would count; Needs of them must sign.
+	// PendingSigners lists the users whose signature would count. SignaturesNeeded of them must
+	// sign.
 	PendingSigners   []User `json:"asked,omitempty"`
 	SignaturesNeeded int    `json:"needs"`
-	// Due is the earliest day of an inheritance; zero until all have signed.
+	// Due is the earliest time at which an inheritance takes effect. It is zero until all have
+	// signed.
 	Due time.Time `json:"due,omitzero"`
 
 	petitionID [32]byte
 	body       roster.KeeperChangeBody
 }
 
-// InheritanceOutcome is how an inheritance ended.
+// InheritanceOutcome says how an inheritance claim ended.
 type InheritanceOutcome struct {
 	Box, House string
 	From, To   User
-	By         User // who ended it; nobody: it came to pass
+	By         User // zero if the inheritance took effect
 	At         time.Time
 }
 
 const (
 	recentPeriod     = 7 * 24 * time.Hour
-	maxEventsScanned = 200 // of the diary
+	maxEventsScanned = 200 // how many entries of the event log are searched
 )
 
-// State returns how things stand.
+// State returns the current keepers and pending transfers.
 func (t *Manager) State() (s State, err error) {
 	err = t.readState(func(v circlestate.View) error {
 		s = newStateReader(v).buildState(t.cfg.Now())
@@ -98,17 +103,17 @@ func (t *Manager) State() (s State, err error) {
 	return s, err
 }
 
-// FindKeeper finds one.
+// FindKeeper finds a keeper by account ID.
 func (s State) FindKeeper(id ident.AccountID) (Keeper, bool) {
 	return findFirst(s.Keepers, func(k Keeper) bool { return k.ID == id })
 }
 
-// FindTransfer finds one that waits.
+// FindTransfer finds a pending transfer by its ID.
 func (s State) FindTransfer(id string) (PendingTransfer, bool) {
 	return findFirst(s.Transfers, func(m PendingTransfer) bool { return m.ID == id })
 }
 
-// FindBox finds a box that can get another keeper.
+// FindBox finds a box that can be transferred. It does not find unclaimed gifts.
 func (s State) FindBox(id ident.BoxID) (Box, bool) {
 	for _, k := range s.Keepers {
 		if b, ok := findFirst(k.Boxes, func(b Box) bool { return b.ID == id && !b.UnclaimedGift }); ok {
@@ -118,12 +123,13 @@ func (s State) FindBox(id ident.BoxID) (Box, bool) {
 	return Box{}, false
 }
 
-// NeedsSignatureFrom reports whether a person's signature is wanted.
+// NeedsSignatureFrom reports whether a user's signature is wanted.
 func (m PendingTransfer) NeedsSignatureFrom(id ident.AccountID) bool {
 	return containsUser(m.PendingSigners, id)
 }
 
-// IsInvolved reports whether a person has a part in a matter, and so may end it. A death concerns all keepers.
+// IsInvolved reports whether a user is involved in a transfer and may therefore cancel it. An
+// inheritance involves all keepers.
 func (s State) IsInvolved(m PendingTransfer, id ident.AccountID) bool {
 	_, isKeeper := s.FindKeeper(id)
 	return m.From.ID == id || m.To.ID == id || m.NeedsSignatureFrom(id) || m.Kind == KindInheritance && isKeeper
@@ -140,11 +146,11 @@ func findFirst[T any](list []T, match func(T) bool) (found T, ok bool) {
 	return found, false
 }
 
-// stateReader is one look at the directory.
+// stateReader derives a [State] from one view of the circle state.
 type stateReader struct {
 	circlestate.View
 	users   []User
-	keepers []Keeper // without their Word
+	keepers []Keeper // KeyStatus is not filled in
 }
 
 func newStateReader(v circlestate.View) *stateReader {
@@ -196,7 +202,8 @@ func (r *stateReader) buildState(now time.Time) State {
 	return s
 }
 
-// transferFromPetition reads a petition; false for one of another kind, or that nobody can complete.
+// transferFromPetition converts a petition into a pending transfer. It returns false for a petition
+// of another kind and for one that nobody can complete.
 func (r *stateReader) transferFromPetition(p circlestate.Petition) (m PendingTransfer, ok bool) {
 	body, err := p.Change.KeeperChangeBody()
 	if err != nil {
@@ -223,7 +230,8 @@ func (r *stateReader) transferFromPetition(p circlestate.Petition) (m PendingTra
 	return m, true
 }
 
-// classifySigners sorts those who have a say by whether they have signed.
+// classifySigners divides the users who are entitled to sign into those who have signed and those
+// who are still asked to.
 func (r *stateReader) classifySigners(m *PendingTransfer, change roster.Change) {
 	remaining := m.SignaturesNeeded
 	if change.IsSignedBy(m.body.KeeperKey) {
@@ -242,7 +250,8 @@ func (r *stateReader) classifySigners(m *PendingTransfer, change roster.Change) 
 	}
 }
 
-// isEntitledToSign reports whether a keeper signs a matter beside the one who gets the box.
+// isEntitledToSign reports whether a keeper is entitled to sign a transfer, in addition to the user
+// who receives the box.
 func (r *stateReader) isEntitledToSign(m PendingTransfer, id ident.AccountID) bool {
 	switch m.Kind {
 	case KindHandover:
@@ -253,7 +262,8 @@ func (r *stateReader) isEntitledToSign(m PendingTransfer, id ident.AccountID) bo
 	return id != m.From.ID && id != m.To.ID
 }
 
-// recentOutcomes finds in the diary how inheritances ended, unless another was asked for since.
+// recentOutcomes finds the outcomes of recent inheritance claims in the event log. It omits an
+// outcome if there has been a later claim for the same keeper.
 func (r *stateReader) recentOutcomes(now time.Time, pending []PendingTransfer) (list []InheritanceOutcome) {
 	byLogin := func(login string) User {
 		p, _ := findFirst(r.users, func(p User) bool { return p.Login == login })

@@ -16,27 +16,27 @@ import (
 
 const maxStateFileSize = 64 << 10 // bytes
 
-// storedState is what the file holds; there is none while both are empty.
+// storedState is the content of the state file. The file does not exist while both lists are empty.
 type storedState struct {
-	SignsOfLife []ident.AccountID  `cbor:"1,keyasint,omitempty"` // keepers of whom the circle has yet to hear
+	SignsOfLife []ident.AccountID  `cbor:"1,keyasint,omitempty"` // keepers whose sign of life has not been reported to the circle yet
 	Timers      []inheritanceTimer `cbor:"2,keyasint,omitempty"`
 }
 
-// inheritanceTimer is for how long this box has run since all had signed an inheritance.
+// inheritanceTimer records how long this box has run since an inheritance got its last signature.
 type inheritanceTimer struct {
 	PetitionID [32]byte `cbor:"1,keyasint"`
 	Due        int64    `cbor:"2,keyasint"`
 	Elapsed    int64    `cbor:"3,keyasint,omitempty"` // nanoseconds
 }
 
-// stateStore are what this box must remember over a restart.
+// stateStore holds the signs of life and the inheritance timers that must survive a restart.
 type stateStore struct {
 	path string
 	log  *slog.Logger
 
-	mu          sync.Mutex // guards what follows, and the file
+	mu          sync.Mutex // guards the fields below and the file
 	state       storedState
-	unsavedTime time.Duration // counted since the file was written
+	unsavedTime time.Duration // time counted since the file was last written
 }
 
 func openStateStore(path string, log *slog.Logger) *stateStore {
@@ -52,7 +52,8 @@ func openStateStore(path string, log *slog.Logger) *stateStore {
 	return n
 }
 
-// save needs mu. Where the disk takes nothing, the notes hold while the box runs.
+// save writes the state file. The caller must hold mu. If the write fails, the state remains in
+// memory while the box runs.
 func (n *stateStore) save() {
 	n.unsavedTime = 0
 	var err error
@@ -66,7 +67,7 @@ func (n *stateStore) save() {
 	}
 }
 
-// addSignOfLife reports whether it is news.
+// addSignOfLife records a keeper's sign of life and reports whether it was not recorded already.
 func (n *stateStore) addSignOfLife(id ident.AccountID) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -84,6 +85,7 @@ func (n *stateStore) pendingSignsOfLife() []ident.AccountID {
 	return slices.Clone(n.state.SignsOfLife)
 }
 
+// removeSignOfLife removes a sign of life that the circle has committed.
 func (n *stateStore) removeSignOfLife(id ident.AccountID) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -91,8 +93,9 @@ func (n *stateStore) removeSignOfLife(id ident.AccountID) {
 	n.save()
 }
 
-// advanceTimers adds the time that passed to the petitions that were known before, forgets those that wait
-// no more, and returns for how long each has waited. The file is written once in a step.
+// advanceTimers adds elapsed to the timers of the petitions that it already knows, drops the timers
+// of petitions that are not waiting any more, and returns how long each petition has waited. It
+// writes the file once per interval and when the number of timers changes.
 func (n *stateStore) advanceTimers(waiting []circlestate.Petition, elapsed, interval time.Duration) (waited []time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -8,8 +8,9 @@ import (
 	"redhen/provision/roster"
 )
 
-// RequestAfterMerge asks a box of another circle to let this one in again. Its chain, r, has given this box up: the circle of
-// this box went there while it was away. Somebody has to say yes, as to any box that comes home.
+// RequestAfterMerge asks a box of another circle to admit this box again. This box's circle merged
+// into that circle while this box was offline, and that circle's roster r has since declared this
+// box lost. A user has to approve the request, as for any other rejoin.
 func (h *Manager) RequestAfterMerge(ctx context.Context, box ident.BoxID, r *roster.State) (*Removal, error) {
 	self, _ := r.Box(h.cfg.Key.BoxID())
 	c := syncRequest{Circle: r.Circle(), ChainLen: r.Len(), Head: r.Head(), Admission: roster.Encode(h.admissionRequest(r, self, box))}

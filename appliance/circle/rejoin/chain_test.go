@@ -18,7 +18,8 @@ func (b *testBox) applyRosterChange(c roster.Change) {
 	b.mustApply(circlestate.Command{RosterChange: &circlestate.RosterChange{Change: c}})
 }
 
-// newRekeyedCircle is one keeper's circle, which gave elm up, rose, and has another key for its keeper.
+// newRekeyedCircle returns a circle with one keeper that has declared elm lost, raised its format
+// level, and replaced the keeper's key.
 func newRekeyedCircle(t *testing.T) (w *testEnv, ash, elm *testBox) {
 	w = newTestEnv(t)
 	ash, elm = w.newBox(1, "ash"), w.newBox(2, "elm")

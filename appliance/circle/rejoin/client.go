@@ -11,11 +11,12 @@ import (
 	"redhen/provision/wire"
 )
 
-// maxRequestsPerAttempt bounds the calls of one try: a chain may come in parts, and the
-// admission after it.
+// maxRequestsPerAttempt limits the requests of one attempt. The roster chain may arrive in several
+// parts, and the admission follows it.
 const maxRequestsPerAttempt = 64
 
-// attemptTimeout bounds one try at one box, with all that it fetches: another box may know the way.
+// attemptTimeout limits one attempt with one box, including everything that it fetches, so that the
+// next box gets its turn.
 const attemptTimeout = 5 * time.Minute
 
 var (
@@ -27,7 +28,7 @@ var (
 	errChainTooLong      = errors.New("the chain does not end")
 )
 
-// pollMembers asks the other members one after the other, until one shows the way home.
+// pollMembers queries the other members in turn until one of them shows how this box can rejoin.
 func (h *Manager) pollMembers(ctx context.Context) error {
 	mine := h.roster()
 	if mine == nil {
@@ -52,7 +53,8 @@ func (h *Manager) pollMembers(ctx context.Context) error {
 	return last
 }
 
-// tryRejoinVia hears the news of one box, and goes home if it is there.
+// tryRejoinVia fetches the newer roster changes of one box, and rejoins or asks for admission if
+// they require it.
 func (h *Manager) tryRejoinVia(ctx context.Context, box ident.BoxID, mine *roster.State) error {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
@@ -80,14 +82,14 @@ func (h *Manager) tryRejoinVia(ctx context.Context, box ident.BoxID, mine *roste
 		switch {
 		case self.Status == roster.StatusStolen:
 			return errStolen
-		case hasLeftCircle(self): // it did not hear that it was let go
+		case hasLeftCircle(self): // this box had not learned that it has left
 			h.setRemoval(nil)
 			h.cfg.SetPendingRoster(latest)
 			return errLeftCircle
 		case abandonOwnSide && latest.IsActive(self.ID):
 			return h.mergeIntoOtherSide(ctx, latest, r)
 		case !abandonOwnSide && latest.IsActive(self.ID) && latest.Era() == mine.Era() && self.Rev == h.ownRevision(mine):
-			return errNoRelevantChanges // an ordinary lag: the circle's shard brings it
+			return errNoRelevantChanges // ordinary replication lag; the circle shard delivers the changes
 		case latest.IsActive(self.ID):
 			return h.completeRejoin(ctx, latest, r)
 		case r.AwaitingApproval:
@@ -103,7 +105,8 @@ func (h *Manager) tryRejoinVia(ctx context.Context, box ident.BoxID, mine *roste
 	return errChainTooLong
 }
 
-// hasLeftCircle reports whether a box is out on purpose: only an invitation brings it back.
+// hasLeftCircle reports whether a box has retired or split off. Such a box can return only with a
+// new ticket.
 func hasLeftCircle(b roster.Box) bool {
 	return b.Status == roster.StatusRetired || b.Status == roster.StatusSplitOff
 }
@@ -113,7 +116,7 @@ func (h *Manager) ownRevision(r *roster.State) uint64 {
 	return self.Rev
 }
 
-// extendRoster verifies the news.
+// extendRoster verifies the changes in a response and appends them to a roster.
 func extendRoster(s *roster.State, r syncResponse) (*roster.State, error) {
 	var suffix []roster.Change
 	for _, b := range r.Changes {
@@ -126,14 +129,15 @@ func extendRoster(s *roster.State, r syncResponse) (*roster.State, error) {
 	return s.Extend(suffix, r.Head)
 }
 
-// admissionRequest is this box's wish to be what it was, signed by it.
+// admissionRequest returns this box's signed request to be admitted again with its former name,
+// house and keeper.
 func (h *Manager) admissionRequest(r *roster.State, self roster.Box, inviter ident.BoxID) roster.Change {
 	body := roster.AdmitBody{
 		Circle: r.Circle(), Inviter: inviter, Box: self.ID, Rev: self.Rev, BoxName: self.Name,
 		House: self.House, Keeper: self.Keeper, KeeperKey: self.KeeperKey, Time: h.cfg.Now().UnixMilli(),
 	}
 	change := roster.NewAdmit(body, h.cfg.Key)
-	if _, _, err := r.MergeSignatures(change); errors.Is(err, roster.ErrNameTaken) { // somebody is called so by now
+	if _, _, err := r.MergeSignatures(change); errors.Is(err, roster.ErrNameTaken) { // the name has been given to another box or house
 		house, _ := r.House(self.House)
 		body.BoxName += " again"
 		if len(house.Boxes) == 0 {
@@ -144,7 +148,7 @@ func (h *Manager) admissionRequest(r *roster.State, self roster.Box, inviter ide
 	return change
 }
 
-// completeRejoin takes the place in the circle that the others have for this box.
+// completeRejoin takes the place in the circle that the other boxes have assigned to this box.
 func (h *Manager) completeRejoin(ctx context.Context, r *roster.State, resp syncResponse) error {
 	if resp.Replica == 0 {
 		return errors.New("a member without a place")
@@ -158,7 +162,8 @@ func (h *Manager) completeRejoin(ctx context.Context, r *roster.State, resp sync
 	return nil
 }
 
-// mergeIntoOtherSide has this side of the circle come home to the other: the box starts anew.
+// mergeIntoOtherSide abandons this side of a fork and merges into the other side. The node then
+// restarts.
 func (h *Manager) mergeIntoOtherSide(ctx context.Context, r *roster.State, resp syncResponse) error {
 	if resp.Replica == 0 {
 		return errors.New("a member without a place")
@@ -173,8 +178,9 @@ func (h *Manager) mergeIntoOtherSide(ctx context.Context, r *roster.State, resp 
 	return nil
 }
 
-// sendRequest makes a call, and tells which level this box reads. A box of level 1 hangs up
-// at that, and need not know: it is asked again without.
+// sendRequest sends a request that includes the format level that this box reads. A box at level 1
+// closes the stream when it sees that field and does not need it, so the request is then repeated
+// without the field.
 func (h *Manager) sendRequest(ctx context.Context, box ident.BoxID, c syncRequest) (syncResponse, error) {
 	withLevel := c
 	withLevel.FormatLevel = h.cfg.SupportedLevel()

@@ -20,17 +20,17 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// testBox is one box with a directory of its own in memory, and its keeper.
+// testBox is a box with its own circle state in memory, and its keeper's key.
 type testBox struct {
 	t                 *testing.T
 	name              string
 	key, keeperKey    ident.Key
 	machine           circlestate.StateMachine
-	state             *kv.Layer // nil: in no circle
+	state             *kv.Layer // nil if the box is not in a circle
 	index             uint64
-	formatLevel       uint64 // 0: it does not say
+	formatLevel       uint64 // zero if the box does not report a level
 	partitioned       bool
-	seesOnlyRequester bool // nobody but who asks is in touch
+	seesOnlyRequester bool // the box is in contact with no box except the requester
 	*Manager
 
 	pendingRoster *roster.State
@@ -75,13 +75,13 @@ func (b *testBox) Partitioned() bool { return b.partitioned }
 
 func (b *testBox) HasQuorumWithout(ident.BoxID) bool { return !b.partitioned && !b.seesOnlyRequester }
 
-// testEnv connects boxes by pipes.
+// testEnv connects test boxes through in-memory pipes.
 type testEnv struct {
 	t        *testing.T
 	handlers map[ident.BoxID]func(context.Context, ident.BoxID, p2p.Stream)
 }
 
-// fakeHost is the host of one box.
+// fakeHost implements [Host] for one test box.
 type fakeHost struct {
 	env  *testEnv
 	self ident.BoxID
@@ -99,14 +99,14 @@ func (p fakeHost) Open(ctx context.Context, to ident.BoxID, _ string) (p2p.Strea
 		return nil, p2p.ErrNoLink
 	}
 	here, there := net.Pipe()
-	go func() { // ends with the stream
+	go func() { // ends when the stream is closed
 		defer there.Close()
 		fn(ctx, p.self, pipeStream{there})
 	}()
 	return pipeStream{here}, nil
 }
 
-// pipeStream is a stream without half-closing.
+// pipeStream is a stream that does not support half-closing.
 type pipeStream struct{ net.Conn }
 
 func (p pipeStream) CloseWrite() error { return nil }
@@ -154,7 +154,7 @@ func (b *testBox) keeperAccount() circlestate.Account {
 
 func (b *testBox) houseID() ident.HouseID { return ident.HouseID(fmt.Sprintf("%016x", b.name[0])) }
 
-// createCircle begins a circle.
+// createCircle creates a circle that consists of this box.
 func (b *testBox) createCircle() {
 	b.t.Helper()
 	b.state = kv.NewLayer(kv.EmptyReader{})
@@ -173,7 +173,7 @@ func (b *testBox) admit(o *testBox) {
 	}, b.key, o.key)}})
 }
 
-// copyStateFrom gives this box the directory that another has now.
+// copyStateFrom replaces this box's circle state with a copy of the current state of o.
 func (b *testBox) copyStateFrom(o *testBox) {
 	b.t.Helper()
 	b.state = kv.NewLayer(kv.EmptyReader{})

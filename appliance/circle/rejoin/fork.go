@@ -18,20 +18,21 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Why nobody was picked.
+// Errors of [Manager.ChooseSide].
 var (
-	// ErrNotForked says that no other side went on alone, as far as this box knows.
+	// ErrNotForked means that this box does not know of another side that continued on its own.
 	ErrNotForked = errors.New("no other house went on alone")
-	// ErrHouseOnNeitherSide says that the house belongs to neither side.
+	// ErrHouseOnNeitherSide means that the house belongs to neither side of the fork.
 	ErrHouseOnNeitherSide = errors.New("that house is on neither side")
-	// ErrNotKeeperBeforeFork says that the key is that of no keeper from before the sides parted.
+	// ErrNotKeeperBeforeFork means that the key does not belong to a keeper from before the fork.
 	ErrNotKeeperBeforeFork = errors.New("not a keeper of the circle as it was")
 )
 
-// Explanation is a decision that was not taken, for a person.
+// Explanation explains to a user why an operation failed. It has a stable code and an English text.
 type Explanation struct{ Code, English string }
 
-// Explain returns the words for an error of Keep, false when it is none.
+// Explain returns the explanation for an error of [Manager.ChooseSide]. It returns false for any
+// other error.
 func Explain(err error) (Explanation, bool) {
 	switch {
 	case errors.Is(err, ErrNotForked):
@@ -44,30 +45,30 @@ func Explain(err error) (Explanation, bool) {
 	return Explanation{}, false
 }
 
-// Fork says that this side of the circle and another one each went on alone, so that
-// a person has to pick which goes on for both.
+// Fork means that two sides of the circle each continued on their own after a takeover. A keeper
+// has to choose the side that continues for both.
 type Fork struct {
-	Since        time.Time // of the later of the two, by its clock
-	LocalHouses  []string  // houses of this side
-	RemoteHouses []string  // houses of the other
-	ChosenHouse  string    // a house of the side that was picked; empty: nobody picked yet
+	Since        time.Time // time of the later takeover, by that side's clock
+	LocalHouses  []string  // the houses of this side
+	RemoteHouses []string  // the houses of the other side
+	ChosenHouse  string    // a house of the chosen side; empty if no side has been chosen
 
 	commonRoster, localRoster, remoteRoster *roster.State
 }
 
-// sideChoice is a keeper's word that one side goes on for both. It names the change with
-// which each of them left the chain that they had in common.
+// sideChoice is a keeper's decision that one side of a fork continues for both. It identifies each
+// side by the first change with which that side departed from the common roster chain.
 type sideChoice struct {
-	CommonHead [32]byte `cbor:"1,keyasint"` // head of that chain
-	WinnerHead [32]byte `cbor:"2,keyasint"` // head after the first change of the side that goes on
-	LoserHead  [32]byte `cbor:"3,keyasint"` // and of the one that comes home
+	CommonHead [32]byte `cbor:"1,keyasint"` // head of the common chain
+	WinnerHead [32]byte `cbor:"2,keyasint"` // head after the first change of the side that continues
+	LoserHead  [32]byte `cbor:"3,keyasint"` // head after the first change of the side that merges back
 	Time       int64    `cbor:"4,keyasint"`
 }
 
-// signedChoice is a pick with its signature.
+// signedChoice is an encoded [sideChoice] with its signature.
 type signedChoice struct {
 	Choice []byte `cbor:"1,keyasint"`
-	Key    []byte `cbor:"2,keyasint"` // of a keeper of the common chain
+	Key    []byte `cbor:"2,keyasint"` // public key of a keeper in the common chain
 	Sig    []byte `cbor:"3,keyasint"`
 }
 
@@ -76,13 +77,15 @@ const (
 	maxChoiceFileSize      = 1 << 10 // bytes
 )
 
-// firstDivergentHead is the head with which a side left the common chain.
+// firstDivergentHead returns the head of a side's chain after its first change beyond the common
+// chain.
 func firstDivergentHead(side, base *roster.State) [32]byte {
 	h, _ := side.HeadAt(base.Len() + 1)
 	return h
 }
 
-// verify returns what a keeper of the common chain picked; ErrNotKeeperBeforeFork when none did.
+// verify verifies and decodes the choice. It returns [ErrNotKeeperBeforeFork] unless a keeper in
+// the common chain has signed it for that chain.
 func (s signedChoice) verify(base *roster.State) (p sideChoice, err error) {
 	if err := wire.Unmarshal(s.Choice, &p); err != nil {
 		return p, err
@@ -99,7 +102,8 @@ func (s signedChoice) verify(base *roster.State) (p sideChoice, err error) {
 
 func (h *Manager) choicePath() string { return filepath.Join(h.cfg.Dir, statedir.BranchChoiceFile) }
 
-// loadChoice is what was picked here, or heard, last.
+// loadChoice returns the last choice that was made on this box or received from another box, or nil
+// if there is none.
 func (h *Manager) loadChoice() *signedChoice {
 	b, err := atomicfile.ReadWithBackup(h.choicePath(), maxChoiceFileSize)
 	if err != nil {
@@ -116,15 +120,15 @@ func (h *Manager) loadChoice() *signedChoice {
 	return &s
 }
 
-// Fork tells whether two sides went on alone, nil when they did not.
+// Fork returns the current fork of the circle, or nil if there is none.
 func (h *Manager) Fork() *Fork {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.fork
 }
 
-// ChooseSide has a keeper pick the side that goes on for both, by the name of one of its
-// houses. The other side comes home with all it has.
+// ChooseSide records a keeper's choice of the side that continues for both. The side is identified
+// by the name of one of its houses. The other side merges back with all its data.
 func (h *Manager) ChooseSide(house string, key ident.Key) error {
 	p := h.Fork()
 	if p == nil {
@@ -146,8 +150,8 @@ func (h *Manager) ChooseSide(house string, key ident.Key) error {
 	return atomicfile.WriteWithBackup(h.choicePath(), wire.MustMarshal(s))
 }
 
-// pollLostBoxes looks for those that this side gave up when it went on alone: they may have
-// done the same.
+// pollLostBoxes contacts the boxes that this side declared lost in a takeover, because they may
+// have done a takeover too.
 func (h *Manager) pollLostBoxes(ctx context.Context) error {
 	mine := h.roster()
 	awaited := func(b roster.Box) bool {
@@ -155,7 +159,7 @@ func (h *Manager) pollLostBoxes(ctx context.Context) error {
 		return !mine.IsActive(b.ID) && !here.Status.IsLockedOut()
 	}
 	if p := h.Fork(); p != nil && !slices.ContainsFunc(p.remoteRoster.Members(), awaited) {
-		h.setFork(nil) // all of them are home, or never will be
+		h.setFork(nil) // all boxes of the other side have rejoined or never will
 	}
 	if mine.Era() == 0 {
 		return nil
@@ -172,17 +176,18 @@ func (h *Manager) pollLostBoxes(ctx context.Context) error {
 	return last
 }
 
-// canReach reports whether a box that left is in reach.
+// canReach reports whether this box can connect to a former member.
 func (h *Manager) canReach(ctx context.Context, box ident.BoxID) bool {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
 	return h.cfg.Host.ConnectDeparted(ctx, box) == nil
 }
 
-// fetchOtherSide finds where the chains parted, and verifies the other one.
+// fetchOtherSide finds the point at which the two roster chains diverged, and then fetches and
+// verifies the other chain.
 func (h *Manager) fetchOtherSide(ctx context.Context, box ident.BoxID, mine *roster.State) (base, theirs *roster.State, r syncResponse, err error) {
 	low, high := 0, mine.Len()
-	for low < high { // Invariant: the first low changes are in common
+	for low < high { // Invariant: both chains have the first low changes in common
 		n := (low + high + 1) / 2
 		head, _ := mine.HeadAt(n)
 		probe, err := h.sendRequest(ctx, box, syncRequest{Circle: mine.Circle(), ChainLen: n, Head: head, ProbeOnly: true})
@@ -214,7 +219,7 @@ func (h *Manager) fetchOtherSide(ctx context.Context, box ident.BoxID, mine *ros
 	return nil, nil, r, errChainTooLong
 }
 
-// rosterPrefix returns the first changes of the chain here.
+// rosterPrefix returns the roster after the first n changes of the local chain.
 func (h *Manager) rosterPrefix(n int) (s *roster.State, err error) {
 	err = h.cfg.Node.ViewCircleState(func(v circlestate.View) (err error) {
 		s, err = roster.Replay(v.RosterChanges(0, n))
@@ -223,8 +228,8 @@ func (h *Manager) rosterPrefix(n int) (s *roster.State, err error) {
 	return s, err
 }
 
-// resolveFork judges another side of the circle. It returns their chain when this box is to
-// leave its own for it.
+// resolveFork decides what to do about another side of the circle. It returns that side's roster if
+// this box has to abandon its own side.
 func (h *Manager) resolveFork(ctx context.Context, box ident.BoxID, mine *roster.State) (*roster.State, error) {
 	base, theirs, r, err := h.fetchOtherSide(ctx, box, mine)
 	if err != nil {
@@ -232,10 +237,10 @@ func (h *Manager) resolveFork(ctx context.Context, box ident.BoxID, mine *roster
 	}
 	weTookOver, theyTookOver := mine.Era() > base.Era(), theirs.Era() > base.Era()
 	switch self, _ := theirs.Box(h.cfg.Key.BoxID()); {
-	case self.Status == roster.StatusSplitOff: // each side stays what it is: there is nothing to pick
+	case self.Status == roster.StatusSplitOff: // after a circle split both sides remain, so there is nothing to choose
 		h.setFork(nil)
 		return nil, errLeftCircle
-	case weTookOver && !theyTookOver && r.HasMajority: // most of those from before went on without a takeover
+	case weTookOver && !theyTookOver && r.HasMajority: // the majority of the original circle continued without a takeover
 		h.setFork(nil)
 		return theirs, nil
 	case !weTookOver || !theyTookOver:
@@ -252,7 +257,7 @@ func (h *Manager) resolveFork(ctx context.Context, box ident.BoxID, mine *roster
 	return nil, errForked
 }
 
-// chosenSide is what was picked of two sides.
+// chosenSide says which side of a fork was chosen. Both fields are false if none was.
 type chosenSide struct{ local, remote bool }
 
 func (c chosenSide) houseName(p *Fork) string {
@@ -265,8 +270,9 @@ func (c chosenSide) houseName(p *Fork) string {
 	return ""
 }
 
-// resolveChoice says what was picked. What was picked here counts before what others say; what
-// others say is kept, so that it counts when they are away.
+// resolveChoice determines which side was chosen. A choice that is stored on this box takes
+// precedence over a received one. A received choice is stored, so that it stays in effect while the
+// sender is offline.
 func (h *Manager) resolveChoice(p *Fork, received *signedChoice) chosenSide {
 	for _, s := range []*signedChoice{h.loadChoice(), received} {
 		if s == nil {
@@ -274,7 +280,7 @@ func (h *Manager) resolveChoice(p *Fork, received *signedChoice) chosenSide {
 		}
 		decoded, err := s.verify(p.commonRoster)
 		if err != nil {
-			continue // of another parting
+			continue // the choice belongs to another fork
 		}
 		c := chosenSide{local: decoded.WinnerHead == firstDivergentHead(p.localRoster, p.commonRoster), remote: decoded.WinnerHead == firstDivergentHead(p.remoteRoster, p.commonRoster)}
 		if !c.local && !c.remote {
@@ -290,7 +296,7 @@ func (h *Manager) resolveChoice(p *Fork, received *signedChoice) chosenSide {
 	return chosenSide{}
 }
 
-// receiveChoice takes note of what another box says was picked.
+// receiveChoice records a choice that another box has reported.
 func (h *Manager) receiveChoice(received *signedChoice) {
 	if p := h.Fork(); p != nil && received != nil {
 		next := *p
@@ -299,8 +305,8 @@ func (h *Manager) receiveChoice(received *signedChoice) {
 	}
 }
 
-// isThisSideChosen reports whether a keeper picked this side for both, so that a box of the
-// other one needs nobody's yes any more.
+// isThisSideChosen reports whether a keeper has chosen this side. A box of the other side can then
+// rejoin without further approval.
 func (h *Manager) isThisSideChosen() bool {
 	p := h.Fork()
 	return p != nil && h.resolveChoice(p, nil).local
@@ -319,7 +325,7 @@ func houseNames(r *roster.State) (names []string) {
 	return names
 }
 
-// lastTakeoverTime is when the later of two sides went on alone.
+// lastTakeoverTime returns the time of the later takeover of the two sides.
 func lastTakeoverTime(base, mine, theirs *roster.State) time.Time {
 	at := int64(0)
 	for _, side := range []*roster.State{mine, theirs} {

@@ -17,7 +17,7 @@ func TestRejoin_OutdatedBoxRejoinsAfterUpdate(t *testing.T) {
 		if got := ash.PendingRequests(); len(got) != 1 || !got[0].TooOld || ash.Approve(t.Context(), elm.id()) == nil {
 			t.Fatalf("reads %d: let in, or not told: %+v", elm.formatLevel, got)
 		}
-		if o := elm.Removal(); o == nil || o.TooOld != (elm.formatLevel > 0) { // level 1 knows no such answer
+		if o := elm.Removal(); o == nil || o.TooOld != (elm.formatLevel > 0) { // the level 1 response has no such field
 			t.Errorf("reads %d: outcast %+v", elm.formatLevel, o)
 		}
 	}
@@ -32,7 +32,7 @@ func TestFork_OutdatedSideMergesAfterUpdate(t *testing.T) {
 	elm.takeOver(ash)
 	elm.partitioned = false
 	ash.mustApply(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
-	ash.pollLostBoxes(t.Context()) // finds that they have parted
+	ash.pollLostBoxes(t.Context()) // detects the fork
 	if err := errors.Join(ash.ChooseSide("ash house", ash.keeperKey), elm.pollLostBoxes(t.Context())); err != nil {
 		t.Fatal(err)
 	}

@@ -1,17 +1,21 @@
-// Package rejoin brings a box back to a circle that went on without it. Such a box can
-// reach others and hears nothing from them: it was given up as lost, or its friends
-// had to go on in a new era. It asks one of them for the news, checks the signatures,
-// and asks to be let in again; somebody at the other box says yes. Then it takes a new
-// place in the circle, and what only it has comes along by itself.
+// Package rejoin brings a box back into a circle that has continued without it.
 //
-// Only a box that is apart listens. One that is in touch with most of the others
-// belongs to those, whoever else has gone on without them. But where this side went on
-// alone, it looks for those that it gave up: if most of the circle as it was is there, it
-// comes home to them; if they went on alone, too, a person picks (Keep).
+// Such a box can reach its peers but receives nothing from them. Either they declared it lost, or
+// they did a takeover, in which the surviving boxes start a new era of the circle's history. The
+// box fetches the newer changes of the roster (the chain of signed membership changes) from a peer,
+// verifies their signatures, and asks to be admitted again. A user approves the request on that
+// peer. The box then takes a new place in the circle, and the data that only it has is merged back
+// automatically.
 //
-// A box gets as much of the chain as it reads: one that is too old learns that it is out,
-// and the rest when it is updated. One that has retired, or parted as a friend, learns
-// that, and asks nobody to let it in.
+// Only a partitioned box acts on what its peers report. A box that is in contact with most of the
+// others stays with them, even if other boxes have continued without them. The exception is a side
+// that did a takeover, which keeps looking for the boxes that it declared lost. If it finds the
+// majority of the original circle, it merges back into that majority. If those boxes did a takeover
+// too, the circle has forked and a keeper chooses a side; see [Manager.ChooseSide].
+//
+// A box receives only the part of the chain that its format level can read. A box that is too old
+// learns that it was removed, and gets the rest after it is updated. A box that has retired or
+// split off learns that fact and does not ask to be admitted.
 package rejoin
 
 import (
@@ -30,25 +34,25 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// ErrNoSuchRequest says that no such box asks to come home.
+// ErrNoSuchRequest means that the box has not asked to rejoin.
 var ErrNoSuchRequest = errors.New("no such box asks to come home")
 
-// Host is what Home needs of the box's host; *p2p.Host is one.
+// Host is the part of the box's network host that this package uses. [*p2p.Host] implements it.
 type Host interface {
 	Open(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error)
-	// ConnectDeparted connects to a box that left the circle, where it was heard of last.
+	// ConnectDeparted connects to a former member at its last known address.
 	ConnectDeparted(ctx context.Context, to ident.BoxID) error
 	Handle(protocol string, who p2p.Access, fn func(ctx context.Context, from ident.BoxID, s p2p.Stream))
 }
 
-// Node is what Home needs of the box's node; *raftnode.Node is one.
+// Node is the part of the box's Raft node that this package uses. [*raftnode.Node] implements it.
 type Node interface {
 	ViewCircleState(fn func(circlestate.View) error) error
 	Rejoin(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error
 	MergeInto(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error
 	Partitioned() bool
-	// HasQuorumWithout reports whether most of the circle's houses are in touch with this
-	// box, one left out.
+	// HasQuorumWithout reports whether this box is in contact with a majority of the circle's
+	// houses, not counting the given box.
 	HasQuorumWithout(box ident.BoxID) bool
 }
 
@@ -57,52 +61,53 @@ var (
 	_ Node = (*raftnode.Node)(nil)
 )
 
-// Config is what a Home stands on.
+// Config holds the dependencies of a [Manager].
 type Config struct {
 	Key              ident.Key
-	Dir              string // where it is kept which side was picked
+	Dir              string // directory in which the chosen side of a fork is stored
 	Host             Host
 	Node             Node
-	SetPendingRoster func(*roster.State)                                // told of a roster that the directory here will have
-	Admit            func(context.Context, roster.Change, uint64) error // has the circle decide about a box that reads a level
-	SupportedLevel   func() uint64                                      // the level of formats that this box is sure to read
+	SetPendingRoster func(*roster.State)                                // announces a roster that the local circle state will catch up with
+	Admit            func(context.Context, roster.Change, uint64) error // proposes the admission of a box that reads the given format level
+	SupportedLevel   func() uint64                                      // returns the format level that this box is certain to read
 	Logger           *slog.Logger
-	PollInterval     time.Duration    // between two tries; 0: 5 seconds
-	Now              func() time.Time // nil: time.Now
+	PollInterval     time.Duration    // pause between attempts; zero means 5 seconds
+	Now              func() time.Time // nil means time.Now
 }
 
-// Manager is one box's part in it: the one that comes home, or the one that lets others
-// in. Its methods are safe for concurrent use.
+// Manager runs one box's part of a rejoin, either as the box that returns or as a box that admits
+// others. It is safe for concurrent use.
 type Manager struct {
 	cfg Config
 	log *slog.Logger
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	requests map[ident.BoxID]Request
 	removal  *Removal
 	fork     *Fork
 }
 
-// Request is a box that was given up and asks to come home.
+// Request is the request of a box that was declared lost to rejoin the circle.
 type Request struct {
 	Box         ident.BoxID
 	Name        string
 	House       string
 	Since       time.Time
-	TooOld      bool // it does not read what the circle keeps by now, and is to be updated first
+	TooOld      bool // the box cannot read the circle's format level and must be updated first
 	formatLevel uint64
 	lastSeen    time.Time
-	admission   roster.Change // signed by that box
+	admission   roster.Change // the admission, signed by the requesting box
 }
 
-// Removal says that this box was given up by the others.
+// Removal means that the other boxes have declared this box lost.
 type Removal struct {
-	Since      time.Time // when, by the clock of whoever said so
-	Box, House string    // that told, and where somebody has to say yes
-	TooOld     bool      // this box is to be updated before that
+	Since      time.Time // time of the removal, by the clock of the box that declared it
+	Box, House string    // the box that reported it, where a user has to approve the rejoin
+	TooOld     bool      // this box must be updated before it can rejoin
 }
 
-// New returns a Home that answers others at once, and looks for its own way while Run runs.
+// New returns a Manager. It serves requests from other boxes immediately, but this box tries to
+// rejoin only while [Manager.Run] is running.
 func New(cfg Config) *Manager {
 	cfg.PollInterval = cmp.Or(cfg.PollInterval, 5*time.Second)
 	if cfg.Now == nil {
@@ -113,7 +118,8 @@ func New(cfg Config) *Manager {
 	return h
 }
 
-// Run looks for the way home whenever this box is apart, until ctx ends.
+// Run tries to rejoin whenever this box is partitioned. At other times it looks for the other side
+// of a fork. It runs until ctx is done.
 func (h *Manager) Run(ctx context.Context) error {
 	tick := time.NewTicker(h.cfg.PollInterval)
 	defer tick.Stop()
@@ -134,7 +140,7 @@ func (h *Manager) Run(ctx context.Context) error {
 	}
 }
 
-// PendingRequests lists the boxes that ask to come home, by name.
+// PendingRequests lists the boxes that ask to rejoin, sorted by name.
 func (h *Manager) PendingRequests() []Request {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -150,7 +156,8 @@ func (h *Manager) PendingRequests() []Request {
 	return list
 }
 
-// Removal tells whether this box was given up, nil when it was not.
+// Removal describes the removal of this box from the circle. It returns nil if the box has not been
+// declared lost.
 func (h *Manager) Removal() *Removal {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -163,7 +170,7 @@ func (h *Manager) setRemoval(o *Removal) {
 	h.removal = o
 }
 
-// Approve has the circle admit a box that asks to come home.
+// Approve proposes the admission of a box that asks to rejoin.
 func (h *Manager) Approve(ctx context.Context, box ident.BoxID) error {
 	h.mu.Lock()
 	r, ok := h.requests[box]
@@ -179,7 +186,7 @@ func (h *Manager) Approve(ctx context.Context, box ident.BoxID) error {
 	return nil
 }
 
-// Reject forgets that a box asks. It will ask again.
+// Reject discards the request of a box. The box will ask again.
 func (h *Manager) Reject(box ident.BoxID) error {
 	h.mu.Lock()
 	_, ok := h.requests[box]
@@ -197,9 +204,9 @@ func (h *Manager) dropRequest(box ident.BoxID) {
 	delete(h.requests, box)
 }
 
-// roster is who belongs to the circle by the directory here, nil without one.
+// roster returns the roster in the local circle state, or nil if there is none.
 func (h *Manager) roster() (r *roster.State) {
-	_ = h.cfg.Node.ViewCircleState(func(v circlestate.View) error { // without a circle there is none
+	_ = h.cfg.Node.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no roster
 		r = v.Roster()
 		return nil
 	})

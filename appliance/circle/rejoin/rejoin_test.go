@@ -11,7 +11,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// newCircleAfterTakeover is a circle of two houses, of which ash went on without elm.
+// newCircleAfterTakeover returns a circle of two houses in which ash has done a takeover without
+// elm.
 func newCircleAfterTakeover(t *testing.T) (w *testEnv, ash, elm *testBox) {
 	t.Helper()
 	w = newTestEnv(t)
@@ -72,7 +73,7 @@ func TestRejoin_RejectedBoxMayAskAgain(t *testing.T) {
 	}
 }
 
-// A survivor that was not the one to begin the new era has a place there already.
+// A survivor that did not start the new era itself already has a place in it.
 func TestRejoin_SurvivorOfTakeoverNeedsNoApproval(t *testing.T) {
 	w := newTestEnv(t)
 	ash, elm, oak := w.newBox(1, "ash"), w.newBox(2, "elm"), w.newBox(3, "oak")
@@ -102,7 +103,7 @@ func TestRejoin_IgnoresReplicationLag(t *testing.T) {
 	}
 }
 
-// Both went on without each other: that is for people to decide, and nothing moves.
+// Both sides did a takeover. Nothing changes until a keeper chooses a side.
 func TestFork_ChangesNothingWithoutChoice(t *testing.T) {
 	_, ash, elm := newCircleAfterTakeover(t)
 	elm.takeOver(ash)
@@ -138,7 +139,7 @@ func TestHandleRequest_RejectsUnknownAndStolenBoxes(t *testing.T) {
 	}
 }
 
-// What another box says is believed only as far as it is signed.
+// A box accepts roster changes from another box only if their signatures are valid.
 func TestExtendRoster_RejectsForgedChanges(t *testing.T) {
 	_, ash, elm := newCircleAfterTakeover(t)
 	mine := elm.roster()
@@ -165,7 +166,8 @@ func TestExtendRoster_RejectsForgedChanges(t *testing.T) {
 	}
 }
 
-// Nobody asks in another's name, nor through a box that was not asked.
+// A box cannot request admission in the name of another box, nor name an inviter other than the box
+// that it asks.
 func TestHandleRequest_RejectsInvalidAdmission(t *testing.T) {
 	w, ash, elm := newCircleAfterTakeover(t)
 	current := ash.roster()
@@ -203,7 +205,7 @@ func TestHandleRequest_RejectsInvalidAdmission(t *testing.T) {
 func TestRejoin_RenamesBoxIfNameIsTaken(t *testing.T) {
 	w, ash, elm := newCircleAfterTakeover(t)
 	other := w.newBox(4, "oak")
-	other.name = "elm" // and its house is called so, too
+	other.name = "elm" // its house has the same name as elm's house, too
 	acc := other.keeperAccount()
 	acc.ID, acc.Name = "00000000000000ff", "another"
 	ash.mustApply(circlestate.Command{AdmitBox: &circlestate.AdmitBox{Account: &acc, Change: roster.NewAdmit(roster.AdmitBody{
@@ -249,8 +251,8 @@ func FuzzAnswer(f *testing.F) {
 	})
 }
 
-// Both went on without each other: a person picks, at either box, and then the other
-// side comes home without a second yes.
+// After both sides did a takeover, a keeper chooses a side on either box. The other side then
+// merges back without a second approval.
 func TestFork_OtherSideMergesIntoChosenSide(t *testing.T) {
 	for _, at := range []string{"ash", "elm"} {
 		t.Run(at, func(t *testing.T) {
@@ -273,7 +275,7 @@ func TestFork_OtherSideMergesIntoChosenSide(t *testing.T) {
 			if err := by.ChooseSide("ash house", by.key); !errors.Is(err, ErrNotKeeperBeforeFork) {
 				t.Errorf("the key of a box: %v", err)
 			}
-			// Either keeper may say so at either box.
+			// Either keeper may choose on either box.
 			if err := by.ChooseSide("ash house", elm.keeperKey); err != nil {
 				t.Fatal(err)
 			}
@@ -296,7 +298,7 @@ func TestFork_OtherSideMergesIntoChosenSide(t *testing.T) {
 	}
 }
 
-// Each keeper picked the own side: nothing moves, until one of them picks again.
+// If each keeper chooses their own side, nothing changes until one of them chooses again.
 func TestFork_ConflictingChoicesChangeNothing(t *testing.T) {
 	_, ash, elm := newCircleAfterTakeover(t)
 	elm.takeOver(ash)
@@ -322,8 +324,8 @@ func TestFork_ConflictingChoicesChangeNothing(t *testing.T) {
 	}
 }
 
-// A side that went on alone comes home to most of the circle as it was, whatever the
-// number of its era, and nobody has to pick.
+// A side that did a takeover merges back into the majority of the original circle, regardless of
+// its era number. No keeper has to choose.
 func TestFork_OriginalMajorityWins(t *testing.T) {
 	w := newTestEnv(t)
 	ash, elm, oak := w.newBox(1, "ash"), w.newBox(2, "elm"), w.newBox(3, "oak")
@@ -333,7 +335,7 @@ func TestFork_OriginalMajorityWins(t *testing.T) {
 	for _, b := range []*testBox{elm, oak} {
 		b.copyStateFrom(ash)
 	}
-	elm.takeOver(ash, oak) // it was only the line
+	elm.takeOver(ash, oak) // in fact only elm's uplink was down
 	ash.partitioned, oak.partitioned = true, true
 	if err := elm.pollLostBoxes(t.Context()); !errors.Is(err, errForked) || elm.mergedAs != 0 {
 		t.Errorf("to one that knows nothing of most of them: %v", err)
@@ -347,8 +349,8 @@ func TestFork_OriginalMajorityWins(t *testing.T) {
 	}
 }
 
-// Of two houses one goes on alone, and the other is back in the same moment: that it is
-// in touch with the first does not make the two most of the circle as it was.
+// One of two houses does a takeover just as the other comes back. The second house is in contact
+// with the first, but that does not make it a majority of the original circle.
 func TestFork_RequesterDoesNotCountTowardsMajority(t *testing.T) {
 	w := newTestEnv(t)
 	ash, elm := w.newBox(1, "ash"), w.newBox(2, "elm")
@@ -356,13 +358,13 @@ func TestFork_RequesterDoesNotCountTowardsMajority(t *testing.T) {
 	ash.admit(elm)
 	elm.copyStateFrom(ash)
 	elm.takeOver(ash)
-	ash.seesOnlyRequester = true // and not apart: it hears elm
+	ash.seesOnlyRequester = true // ash is not partitioned, because it reaches elm
 	if err := elm.pollLostBoxes(t.Context()); !errors.Is(err, errForked) || elm.mergedAs != 0 {
 		t.Errorf("%v, given way to %d", err, elm.mergedAs)
 	}
 }
 
-// A pick that is forged, or of another parting, moves nothing.
+// A choice that is forged or belongs to another fork has no effect.
 func TestFork_IgnoresForgedChoice(t *testing.T) {
 	_, ash, elm := newCircleAfterTakeover(t)
 	elm.takeOver(ash)
@@ -388,8 +390,8 @@ func TestFork_IgnoresForgedChoice(t *testing.T) {
 	}
 }
 
-// A box that left by its own word does not ask to come home. One that has not heard yet
-// that it was let go hears it; nobody is asked to let it in.
+// A box that has retired does not ask to rejoin. If it has not learned of its retirement yet, it
+// learns of it, and no user is asked to admit it.
 func TestRejoin_RetiredBoxDoesNotRejoin(t *testing.T) {
 	w := newTestEnv(t)
 	ash, elm := w.newBox(1, "ash"), w.newBox(2, "elm")
@@ -407,7 +409,7 @@ func TestRejoin_RetiredBoxDoesNotRejoin(t *testing.T) {
 	if err := elm.poll(); !errors.Is(err, errLeftCircle) {
 		t.Errorf("a box that knows: %v", err)
 	}
-	change := elm.admissionRequest(ash.roster(), self, ash.id()) // as a box of an older release asks
+	change := elm.admissionRequest(ash.roster(), self, ash.id()) // a box of an older release sends this request
 	if err := ash.recordRequest(elm.id(), roster.Encode(change), 1, false); !errors.Is(err, errLeftCircle) || len(ash.PendingRequests()) > 0 {
 		t.Errorf("%v, waiting: %+v", err, ash.PendingRequests())
 	}

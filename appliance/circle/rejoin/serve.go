@@ -12,47 +12,48 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// rejoinProtocol is open to members and to boxes that left; a stolen box is neither.
+// rejoinProtocol is open to members and to former members, but not to stolen boxes.
 const rejoinProtocol = "/redhen/home/1"
 
-// Limits of one exchange.
+// Limits of the protocol.
 const (
 	maxRequestSize        = 16 << 10 // bytes
 	maxResponseSize       = 1 << 20
-	maxChangesPerResponse = 200 // changes in one answer
+	maxChangesPerResponse = 200 // roster changes per response
 	requestTimeout        = 10 * time.Second
 	pendingRequestTTL     = time.Minute
 	maxPendingRequests    = 64
 )
 
-// syncRequest asks for what happened behind a chain, and to be admitted again.
+// syncRequest asks for the roster changes that follow the requester's chain, and optionally for
+// admission.
 type syncRequest struct {
 	Circle      ident.CircleID `cbor:"1,keyasint"`
-	ChainLen    int            `cbor:"2,keyasint"` // of the asker's chain
+	ChainLen    int            `cbor:"2,keyasint"` // number of changes in the requester's chain
 	Head        [32]byte       `cbor:"3,keyasint"`
-	Admission   []byte         `cbor:"4,keyasint,omitempty"` // roster.Change: an admission by this box, signed by the asker
-	ProbeOnly   bool           `cbor:"5,keyasint,omitempty"` // only whether the chains have parted there
-	Choice      *signedChoice  `cbor:"6,keyasint,omitempty"` // what was picked of two sides, if something was
-	FormatLevel uint64         `cbor:"7,keyasint,omitempty"` // the asker's level of formats; 0: the first
+	Admission   []byte         `cbor:"4,keyasint,omitempty"` // an encoded admission, signed by the requester, with the receiver as inviter
+	ProbeOnly   bool           `cbor:"5,keyasint,omitempty"` // only ask whether the chains have diverged at this length
+	Choice      *signedChoice  `cbor:"6,keyasint,omitempty"` // the chosen side of a fork, if any
+	FormatLevel uint64         `cbor:"7,keyasint,omitempty"` // the requester's format level; zero means level 1
 }
 
-// syncResponse answers it.
+// syncResponse is the response to a [syncRequest].
 type syncResponse struct {
-	Changes          [][]byte        `cbor:"1,keyasint,omitempty"` // roster.Change behind Len, in order
-	Head             [32]byte        `cbor:"2,keyasint"`           // of the chain behind News
-	Forked           bool            `cbor:"3,keyasint,omitempty"` // the chains have parted
-	Replica          ident.ReplicaID `cbor:"4,keyasint,omitempty"` // the asker's in the circle's shard, when it is a member
-	Members          []ident.BoxID   `cbor:"5,keyasint,omitempty"` // the members then
-	AwaitingApproval bool            `cbor:"6,keyasint,omitempty"` // somebody has to say yes
+	Changes          [][]byte        `cbor:"1,keyasint,omitempty"` // the encoded changes that follow the requester's chain, in order
+	Head             [32]byte        `cbor:"2,keyasint"`           // head of the chain after Changes
+	Forked           bool            `cbor:"3,keyasint,omitempty"` // the chains have diverged
+	Replica          ident.ReplicaID `cbor:"4,keyasint,omitempty"` // the requester's ID in the circle shard, if it is a member
+	Members          []ident.BoxID   `cbor:"5,keyasint,omitempty"` // the members of the circle; set together with Replica
+	AwaitingApproval bool            `cbor:"6,keyasint,omitempty"` // a user has to approve the admission
 
-	HasMajority bool          `cbor:"7,keyasint,omitempty"` // most of the circle is in touch with the box that answers
-	Choice      *signedChoice `cbor:"8,keyasint,omitempty"` // what was picked of two sides, if something was
-	TooOld      bool          `cbor:"9,keyasint,omitempty"` // with Waiting, and only to who said what it reads
+	HasMajority bool          `cbor:"7,keyasint,omitempty"` // the responding box is in contact with a majority of the circle
+	Choice      *signedChoice `cbor:"8,keyasint,omitempty"` // the chosen side of a fork, if any
+	TooOld      bool          `cbor:"9,keyasint,omitempty"` // set only with AwaitingApproval, and only if the requester sent its level
 }
 
 var errUnknownRequester = errors.New("of another circle, or of a box that never was in it")
 
-// serve answers one call.
+// serve handles one request.
 func (h *Manager) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
 	var c syncRequest
 	err := s.SetDeadline(time.Now().Add(requestTimeout))
@@ -105,13 +106,14 @@ func (h *Manager) handleRequest(from ident.BoxID, c syncRequest) (r syncResponse
 	if err != nil || r.Forked || c.ProbeOnly {
 		return r, err
 	}
-	// Whoever asks may have gone on by itself: it does not speak for those from before.
+	// The requester may have done a takeover of its own, so it does not count towards the majority
+	// of the original circle.
 	r.HasMajority, r.Choice = h.cfg.Node.HasQuorumWithout(from), h.loadChoice()
 	h.receiveChoice(c.Choice)
 	if r.Replica == 0 && len(r.Changes) == 0 && len(c.Admission) > 0 {
 		r.AwaitingApproval, r.TooOld = true, tooOld && c.FormatLevel > 0
 		if err = h.recordRequest(from, c.Admission, level, tooOld); err == nil && !tooOld && h.isThisSideChosen() {
-			ctx, cancel := context.WithTimeout(context.Background(), requestTimeout/2) // who asks is still to hear that it waits
+			ctx, cancel := context.WithTimeout(context.Background(), requestTimeout/2) // leave time to tell the requester that it is waiting
 			defer cancel()
 			if err := h.Approve(ctx, from); err != nil {
 				h.log.Debug("not let in yet", "box", from.Short(), "err", err)
@@ -121,9 +123,10 @@ func (h *Manager) handleRequest(from ident.BoxID, c syncRequest) (r syncResponse
 	return r, err
 }
 
-// changesFor returns the next changes that a box gets. They end before the first that it cannot
-// read, at which it would refuse them all; it was put out before that one, or the circle's level
-// had not risen. For a box that has parted they end with the parting.
+// changesFor returns the next roster changes to send to a box. They end before the first change
+// that the box cannot read, because the box would otherwise reject all of them. The box's removal
+// always precedes that change, since the circle's format level could not have risen while the box
+// was a member. For a box that has split off, the changes end with the split.
 func changesFor(v circlestate.View, box roster.Box, from int, level uint64) []roster.Change {
 	changes := v.RosterChanges(uint64(from), maxChangesPerResponse)
 	for i, c := range changes {
@@ -134,7 +137,8 @@ func changesFor(v circlestate.View, box roster.Box, from int, level uint64) []ro
 	return changes
 }
 
-// replicaAndMembers is where a member stands: its replica of the circle's shard, and who the others are.
+// replicaAndMembers returns the ID of a member's replica of the circle shard, and the list of all
+// members.
 func replicaAndMembers(v circlestate.View, box ident.BoxID) (id ident.ReplicaID, boxes []ident.BoxID) {
 	p, _ := v.Placement(ident.CircleShard)
 	for _, r := range p.Replicas {
@@ -148,7 +152,7 @@ func replicaAndMembers(v circlestate.View, box ident.BoxID) (id ident.ReplicaID,
 	return id, boxes
 }
 
-// recordRequest remembers a box that asks to come home, if its admission could stand.
+// recordRequest records the request of a box to rejoin, if its admission could be valid.
 func (h *Manager) recordRequest(from ident.BoxID, encoded []byte, level uint64, tooOld bool) error {
 	change, err := roster.Decode(encoded)
 	if err != nil {
@@ -164,11 +168,12 @@ func (h *Manager) recordRequest(from ident.BoxID, encoded []byte, level uint64, 
 	mine := h.roster()
 	switch box, _ := mine.Box(from); {
 	case box.Status == roster.StatusSplitOff && tooOld:
-		return nil // it cannot read that it has parted: it hears that it is out, and nobody is asked
+		return nil // the box cannot read the split; it learns that it was removed, and no user is asked
 	case hasLeftCircle(box):
 		return errLeftCircle
 	}
-	// One that is too old has signed by a part of the chain, and signs anew when it is updated.
+	// A box that is too old has signed on the basis of a partial chain. It signs again after it is
+	// updated.
 	if _, _, err := mine.MergeSignatures(change); err != nil && (!tooOld || mine.IsActive(from)) {
 		return err
 	}

@@ -1,7 +1,11 @@
-// Package staleroster tells a box of friends that it has forgotten. Its card is a copy from before they met, so it takes
-// them for strangers and lets them in only while an invitation of its own is out. Then they show it the circle's chain
-// of signed changes. It answers nothing; if the chain goes on from its own, it meets them again, and the rest heals
-// as with any old card. A box that hears any friend does not listen.
+// Package staleroster repairs a box whose roster, the chain of signed membership changes, is older
+// than all of its current peers.
+//
+// This happens when the box's disk is a copy from before those peers joined. The box treats them as
+// unknown boxes, and accepts their connections only while it has an open ticket (an invitation for
+// a box). The peers then send it the circle's roster chain. The box sends no response. If the chain
+// extends its own, the box connects to the peers again and recovers in the same way as from any
+// outdated disk. A box that gets a response from any member ignores these chains.
 package staleroster
 
 import (
@@ -27,40 +31,43 @@ const (
 
 	pollInterval   = 5 * time.Second
 	requestTimeout = 10 * time.Second
-	changesPerPage = 50        // changes
+	changesPerPage = 50        // roster changes per page
 	maxPageSize    = 256 << 10 // bytes
 )
 
-// chainPage is a part of a chain. They come in order, from its beginning.
+// chainPage is a part of a roster chain. Pages are sent in order, starting at the first change.
 type chainPage struct {
-	Changes [][]byte `cbor:"1,keyasint"` // roster.Change
-	Head    [32]byte `cbor:"2,keyasint"` // behind them
+	Changes [][]byte `cbor:"1,keyasint"` // encoded [roster.Change] values
+	Head    [32]byte `cbor:"2,keyasint"` // head of the chain after these changes
 }
 
-// Config is what a Reminder stands on.
+// Config holds the dependencies of a [Syncer].
 type Config struct {
 	Host             *p2p.Host
 	Node             *raftnode.Node
-	SetPendingRoster func(*roster.State) // told of a verified roster that the directory here will have; nil: of none
+	SetPendingRoster func(*roster.State) // announces a verified roster that the local circle state will catch up with; a nil roster withdraws it
 	Logger           *slog.Logger
 }
 
-// Syncer is one box's part in it, on either side.
+// Syncer sends the roster to peers that have a stale one, and receives a newer roster if this box's
+// own is stale.
 type Syncer struct {
 	cfg Config
 
 	mu             sync.Mutex
-	receivedRoster *roster.State // the longest chain that it was shown; nil once its own has caught up
+	receivedRoster *roster.State // the longest chain received; nil once the local roster has caught up
 }
 
-// New returns a Reminder that listens at once, and reminds others while Run runs.
+// New returns a Syncer. It receives rosters immediately, but it sends them only while [Syncer.Run]
+// is running.
 func New(cfg Config) *Syncer {
 	r := &Syncer{cfg: cfg}
 	cfg.Host.Handle(rosterSyncProtocol, p2p.AllowPairing, r.receiveRoster)
 	return r
 }
 
-// Run reminds the members that let this box connect and do not answer it, until ctx ends.
+// Run sends the roster to the members that accept this box's connections but do not answer its
+// heartbeats. It runs until ctx is done.
 func (r *Syncer) Run(ctx context.Context) error {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
@@ -105,7 +112,7 @@ func (r *Syncer) sendRoster(ctx context.Context, box ident.BoxID) error {
 	if err := errors.Join(writeChain(s, mine, chain), s.CloseWrite()); err != nil {
 		return err
 	}
-	_, _ = s.Read(make([]byte, 1)) // it hangs up when it has read
+	_, _ = s.Read(make([]byte, 1)) // the peer closes the stream when it has read the chain
 	return nil
 }
 
@@ -138,18 +145,20 @@ func (r *Syncer) receiveRoster(_ context.Context, from ident.BoxID, s p2p.Stream
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	known := cmp.Or(r.receivedRoster, mine)
-	if _, isKnown := known.Box(from); !isKnown && isExtensionOf(theirs, known) { // a member needs no reminder, and one that is known to be out has no say
+	if _, isKnown := known.Box(from); !isKnown && isExtensionOf(theirs, known) { // a known member has nothing to repair, and a known former member is not trusted
 		r.cfg.Logger.Warn("reminded of a friend that the card does not know", "box", from.Short())
 		r.setReceivedLocked(theirs)
 	}
 }
 
-// isAnyMemberOnline reports whether a member answers. Then all news come through the circle.
+// isAnyMemberOnline reports whether any member answers heartbeats. If one does, all roster changes
+// arrive through normal replication.
 func (r *Syncer) isAnyMemberOnline(mine *roster.State) bool {
 	return slices.ContainsFunc(r.cfg.Host.Links(), func(l p2p.Link) bool { return l.RTT > 0 && mine.IsActive(l.Box) })
 }
 
-// dropReceivedIfObsolete forgets what was shown once the directory has as much, or has gone another way.
+// dropReceivedIfObsolete discards the received roster once the local roster has caught up with it
+// or has diverged from it.
 func (r *Syncer) dropReceivedIfObsolete() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -161,7 +170,8 @@ func (r *Syncer) dropReceivedIfObsolete() {
 	}
 }
 
-// setReceivedLocked is called with mu held.
+// setReceivedLocked makes the box connect to the members of a received roster. A nil roster ends
+// that. The caller must hold mu.
 func (r *Syncer) setReceivedLocked(received *roster.State) {
 	r.receivedRoster = received
 	r.cfg.SetPendingRoster(received)
@@ -173,14 +183,15 @@ func isExtensionOf(longer, known *roster.State) bool {
 }
 
 func (r *Syncer) roster() (mine *roster.State) {
-	_ = r.cfg.Node.ViewCircleState(func(v circlestate.View) error { // without a circle there is none
+	_ = r.cfg.Node.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no roster
 		mine = v.Roster()
 		return nil
 	})
 	return mine
 }
 
-// readChain verifies what a chain has behind the known one.
+// readChain reads a roster chain, verifies the changes that follow the known roster, and returns
+// the extended roster.
 func readChain(r io.Reader, known *roster.State) (*roster.State, error) {
 	for skip := known.Len(); ; {
 		var p chainPage

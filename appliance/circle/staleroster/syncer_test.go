@@ -17,7 +17,8 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// newTestChain has the first box found a circle and admit so many more.
+// newTestChain returns a roster chain in which the first box creates a circle and admits the given
+// number of further boxes.
 func newTestChain(extraBoxes int) []roster.Change {
 	const house, keeper = "00000000000000aa", "00000000000000bb"
 	first, keeperKey := must(ident.NewKey(rand.Reader)), must(ident.NewKey(rand.Reader)).Public()
@@ -53,7 +54,8 @@ func TestReadChain_AcceptsOnlyContinuation(t *testing.T) {
 	}
 }
 
-// A box that was put out later shows a chain that ends before that.
+// A box that was removed later could send a chain that ends before its removal. Such a chain must
+// not replace a longer one.
 func TestIsExtensionOf_RejectsShorterOrForeignChain(t *testing.T) {
 	chain := newTestChain(2)
 	short, long, other := must(roster.Replay(chain[:2])), must(roster.Replay(chain)), must(roster.Replay(newTestChain(3)))

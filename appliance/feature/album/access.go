@@ -14,9 +14,11 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// RestrictedFS returns the view of an album that somebody has with a right. Every door gets its view
-// here, so none has rules of its own. Each write asks the records anew: a view may be older than
-// a change of the album's people. It does not read the Circle itself.
+// RestrictedFS returns a view of an album that enforces the given right for a user. Every frontend
+// gets its view from this method, so no frontend has access rules of its own.
+//
+// Each write checks the circle state again, because the album's members may have changed since the
+// view was created. The method itself does not read the circle state.
 func (s Albums) RestrictedFS(sp circlestate.Space, user ident.AccountID, right circlestate.Permission) *space.FS {
 	cfg := s.fullViewConfig(sp, user)
 	g := accessControlStore{filteredStore: filteredStore{cfg.Store}, user: user, initialRight: right, currentRight: func() (circlestate.Permission, error) {
@@ -35,15 +37,16 @@ func (s Albums) RestrictedFS(sp circlestate.Space, user ident.AccountID, right c
 	return space.New(cfg)
 }
 
-// accessControlStore is the files of an album, for one person.
+// accessControlStore is an album's store that enforces the rights of one user.
 type accessControlStore struct {
 	filteredStore
 	user         ident.AccountID
-	initialRight circlestate.Permission                 // when the view was made
-	currentRight func() (circlestate.Permission, error) // now; an error for less than adding
+	initialRight circlestate.Permission                 // the user's right when the view was created
+	currentRight func() (circlestate.Permission, error) // returns an error if the user may not even add files
 }
 
-// ListTrash has, for those who do not care for the album, only what they took out themselves.
+// ListTrash lists the trash. Users who do not manage the album see only the items that they deleted
+// themselves.
 func (g accessControlStore) ListTrash(ctx context.Context, from string, limit int) ([]catalog.TrashEntry, error) {
 	return filterTrash(ctx, g.filteredStore, from, limit, func(r catalog.TrashEntry) bool {
 		return g.initialRight == circlestate.PermissionManage || g.user != "" && r.RemovedBy == g.user
@@ -75,20 +78,21 @@ func (g accessControlStore) Write(ctx context.Context, _ ident.AccountID, op cat
 	return g.filteredStore.Write(ctx, g.user, op, insist)
 }
 
-// checkRestore refuses what the person does not see among the removed.
+// checkRestore returns an error if the node is not among the trash entries that the user can see.
 func (g accessControlStore) checkRestore(ctx context.Context, node catalog.NodeID) error {
 	rows, err := filterTrash(ctx, g, "", 1, func(r catalog.TrashEntry) bool { return r.Entry.Node == node })
 	if err != nil || len(rows) > 0 {
 		return err
 	}
-	_, err = g.Locate(ctx, node[:]) // it is back already
+	_, err = g.Locate(ctx, node[:]) // succeeds if the node has already been restored
 	return err
 }
 
-// checkContributorOp refuses what is more than adding, or changing one's own.
+// checkContributorOp rejects an operation unless it adds an item or changes one that the user owns.
+// It may restrict op further.
 func (g accessControlStore) checkContributorOp(ctx context.Context, op *catalog.Op) error {
 	switch op.Kind {
-	case catalog.Mkdir, catalog.Unlock: // the catalog ends no lock of another
+	case catalog.Mkdir, catalog.Unlock: // the catalog never releases another user's lock
 		return nil
 	case catalog.Put:
 		return g.checkPut(ctx, op)
@@ -100,7 +104,7 @@ func (g accessControlStore) checkContributorOp(ctx context.Context, op *catalog.
 		return err
 	case catalog.Remove:
 		e, err := g.checkTreeOwner(ctx, op.Node)
-		op.If.Digest = cmp.Or(op.If.Digest, e.Digest) // so that nothing goes along that came since
+		op.If.Digest = cmp.Or(op.If.Digest, e.Digest) // protects items added to the folder after the check
 		return err
 	case catalog.Move:
 		return g.checkMove(ctx, op)
@@ -108,18 +112,20 @@ func (g accessControlStore) checkContributorOp(ctx context.Context, op *catalog.
 	return space.ErrReadOnly
 }
 
+// checkPut allows a write that creates a file or replaces one that the user owns.
 func (g accessControlStore) checkPut(ctx context.Context, op *catalog.Op) error {
-	op.LastWriterWins = false // it would replace what another made in the same moment
+	op.LastWriterWins = false // a record write would replace another user's concurrent write
 	if op.Node == catalog.Root {
 		return nil
 	}
 	_, err := g.checkOwner(ctx, op.Node)
-	if errors.Is(err, catalog.ErrNotFound) { // removed meanwhile: the bytes are a new file
+	if errors.Is(err, catalog.ErrNotFound) { // deleted meanwhile, so write a new file
 		op.Node, op.BaseWrite, err = catalog.Root, catalog.WriteID{}, nil
 	}
 	return err
 }
 
+// checkMove allows a move if the user owns both the source and any item that the move overwrites.
 func (g accessControlStore) checkMove(ctx context.Context, op *catalog.Op) error {
 	if _, err := g.checkTreeOwner(ctx, op.Node); err != nil || !op.Overwrite {
 		return err
@@ -137,7 +143,8 @@ func (g accessControlStore) checkMove(ctx context.Context, op *catalog.Op) error
 	return err
 }
 
-// checkOwner finds a file or folder that the person wrote. The top folder is nobody's.
+// checkOwner looks up a file or folder and returns [space.ErrNotAuthor] unless the user is its
+// author. Nobody owns the root folder.
 func (g accessControlStore) checkOwner(ctx context.Context, node catalog.NodeID) (catalog.SearchResult, error) {
 	found, err := g.Locate(ctx, node[:])
 	if err == nil && (node == catalog.Root || found.Entry.Author != g.user) {
@@ -146,19 +153,21 @@ func (g accessControlStore) checkOwner(ctx context.Context, node catalog.NodeID)
 	return found, err
 }
 
-// checkTreeOwner is own, and for a folder of all that is in it, too.
+// checkTreeOwner is like checkOwner, but for a folder it also checks everything inside.
 func (g accessControlStore) checkTreeOwner(ctx context.Context, node catalog.NodeID) (catalog.Entry, error) {
 	found, err := g.checkOwner(ctx, node)
 	if err != nil || !found.Entry.IsDir {
 		return found.Entry, err
 	}
-	dir, err := g.Stat(ctx, found.Path[1:]) // with its digest
+	dir, err := g.Stat(ctx, found.Path[1:]) // Stat also returns the folder's digest
 	if err != nil {
 		return dir, err
 	}
 	return dir, g.checkDescendantsOwner(ctx, found.Path[1:])
 }
 
+// checkDescendantsOwner returns [space.ErrNotAuthor] unless the user is the author of everything
+// below dir.
 func (g accessControlStore) checkDescendantsOwner(ctx context.Context, dir string) error {
 	for from := ""; ; {
 		list, err := g.List(ctx, dir, from, pageSize)

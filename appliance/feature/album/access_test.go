@@ -13,7 +13,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Each deed is done in a folder of its own, where the adder wrote "mine" and the owner "theirs".
+// TestAccess_EnforcesRights checks every operation against every right. Each operation runs in a
+// separate folder, in which the user "adder" wrote "mine" and the owner wrote "theirs".
 func TestAccess_EnforcesRights(t *testing.T) {
 	withTestEnv(t, func(f testEnv) {
 		ctx, a, none := f.t.Context(), f.createAlbum("Wedding"), space.WriteOptions{}
@@ -51,7 +52,7 @@ func TestAccess_EnforcesRights(t *testing.T) {
 			return func() error {
 				f.must(errOnly(by.Remove(ctx, dir+p, none)))
 				err := errOnly(fs.RestoreFromTrash(ctx, old[p].NodeID, none))
-				if errors.Is(err, space.ErrNotFound) { // it is not shown among the removed
+				if errors.Is(err, space.ErrNotFound) { // the item is hidden in this user's trash listing
 					return space.ErrReadOnly
 				}
 				return err

@@ -1,5 +1,7 @@
-// Package album is what people of a circle show each other: albums and shared folders. Each is a
-// space of its own, with people who may look, add, or care for it.
+// Package album implements photo albums and shared folders, which the users of a circle share with
+// each other. Each album is a separate space (a replicated file tree). Its members have the right
+// to view it, to add to it, or to manage it. Members can also give a file a heart (a "like") and
+// comment on it.
 package album
 
 import (
@@ -13,39 +15,42 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Albums is the albums of all people.
+// Albums gives access to the albums of all users.
 type Albums struct {
 	sharedspace.Spaces
+	// fullViewConfig describes an unrestricted view of a space, which includes hearts and comments.
 	fullViewConfig func(sp circlestate.Space, user ident.AccountID) space.Config
 }
 
-// New returns the albums of a circle. The function describes a view of all that is in a space, with every
-// right, and does not read the circle.
+// New returns the albums of a circle. The function fullViewConfig must describe a view of the
+// entire space with all rights, and must not read the circle state.
 func New(circle sharedspace.CircleState, fullViewConfig func(circlestate.Space, ident.AccountID) space.Config) Albums {
 	return Albums{sharedspace.Spaces{Circle: circle, MatchesKind: circlestate.View.IsAlbum}, fullViewConfig}
 }
 
-// Album is an album or a shared folder as one person has it.
+// Album is an album or a shared folder as one particular user sees it.
 type Album struct {
 	ID ident.ShardID
-	// Name is that of its space. It stands in addresses, and is never shown.
+	// Name is the name of the album's space. It appears in URLs and is never displayed.
 	Name string
-	// Title is what people read.
+	// Title is the display name.
 	Title string
-	// FolderName is the title as the name of a folder on any system. No two albums of the person have
-	// the same, whatever the case, and none has their login name or that of a space.
+	// FolderName is the title converted to a folder name that is valid on every operating system.
+	// It is unique among the user's albums, ignoring case, and never equals the user's login name
+	// or the name of a space.
 	FolderName string
-	// IsSharedFolder tells a shared folder, whose first page is a list.
+	// IsSharedFolder marks a shared folder, whose first page is a file listing.
 	IsSharedFolder bool
 	Owner          ident.AccountID
-	// UserRight is what the person may.
+	// UserRight is the access right that the user has in the album.
 	UserRight circlestate.Permission
-	// Members are the owner, and then the others as they came.
+	// Members lists the owner first, then the other members in the order in which they joined.
 	Members []circlestate.Member
-	// CreatedAt is when it was made; Ended is zero while it is in use.
+	// CreatedAt is the time of creation. EndedAt is zero while the album is in use.
 	CreatedAt, EndedAt time.Time
 }
 
+// albumFromSpace converts a space from the circle state into the album that the given user sees.
 func albumFromSpace(sp circlestate.Space, user ident.AccountID) Album {
 	a := Album{
 		ID: sp.ID, Name: sp.Name, Title: cmp.Or(sp.Title, sp.Name), IsSharedFolder: sp.IsSharedFolder, Owner: sp.Owner, UserRight: sp.PermissionOf(user),
@@ -57,24 +62,25 @@ func albumFromSpace(sp circlestate.Space, user ident.AccountID) Album {
 	return a
 }
 
-// ListForUser returns the albums that a person has a right in, the newest first. Ended ones are not among them.
+// ListForUser returns the albums in which a user has any right, newest first. It omits albums that
+// have been ended.
 func (s Albums) ListForUser(user ident.AccountID) ([]Album, error) {
 	list, err := s.listWithEnded(user)
 	return slices.DeleteFunc(list, func(a Album) bool { return !a.EndedAt.IsZero() }), err
 }
 
-// ListRestorable returns the ended albums that a person can bring back, the newest first.
+// ListRestorable returns the ended albums that a user can restore, newest first.
 func (s Albums) ListRestorable(user ident.AccountID) ([]Album, error) {
 	list, err := s.listWithEnded(user)
 	return slices.DeleteFunc(list, func(a Album) bool { return a.EndedAt.IsZero() || a.UserRight < circlestate.PermissionManage }), err
 }
 
-// FindByName returns the album of a person that has a Name.
+// FindByName returns the user's album with the given [Album.Name].
 func (s Albums) FindByName(user ident.AccountID, name string) (Album, error) {
 	return s.findFirst(user, func(a Album) bool { return a.Name == name })
 }
 
-// FindByFolderName returns the album of a person that has a Folder.
+// FindByFolderName returns the user's album with the given [Album.FolderName].
 func (s Albums) FindByFolderName(user ident.AccountID, folder string) (Album, error) {
 	return s.findFirst(user, func(a Album) bool { return a.FolderName == folder })
 }
@@ -87,6 +93,7 @@ func (s Albums) findFirst(user ident.AccountID, match func(Album) bool) (Album, 
 	return Album{}, cmp.Or(err, space.ErrNotFound)
 }
 
+// listWithEnded returns all albums of a user, including ended ones, newest first.
 func (s Albums) listWithEnded(user ident.AccountID) (list []Album, err error) {
 	var login string
 	err = s.Circle.ViewCircleState(func(v circlestate.View) error {
@@ -105,7 +112,7 @@ func (s Albums) listWithEnded(user ident.AccountID) (list []Album, err error) {
 	return list, err
 }
 
-// UserFS returns a person's view of the files of an album.
+// UserFS returns the files of the named album, restricted to the user's rights.
 func (s Albums) UserFS(user ident.AccountID, name string) (*space.FS, error) {
 	sp, err := s.LookupActiveSpace(user, name, circlestate.PermissionView)
 	if err != nil {

@@ -10,20 +10,22 @@ import (
 	"redhen/appliance/media/photometa"
 )
 
-// CaptionProp is the property in which an import keeps what stood under a photo.
+// CaptionProp is the file property in which an import stores a photo's caption.
 const CaptionProp = "redhen:caption"
 
-// CopyResult tells what became of some files.
+// CopyResult reports the outcome of [CopyFiles].
 type CopyResult struct {
-	// Copied were put in; Same were there already, with their name and their bytes.
+	// Copied is the number of files that were copied. Skipped is the number that already existed
+	// with the same name and content.
 	Copied, Skipped int
-	// DestPaths has where each new one is, by where it came from.
+	// DestPaths maps the source path of each copied file to its destination path.
 	DestPaths map[string]string
 }
 
-// CopyFiles gives files and folders of one space a name in a folder of another: into an album, or out of
-// one into a person's own. It takes the place of nothing, and what is there already is passed over,
-// so after an error it can be done again. Dates and captions go along; hearts and what apps noted do not.
+// CopyFiles copies files and folders from one space into a folder of another, either into an album
+// or from an album into a user's own space. It never overwrites anything and skips files that are
+// already present, so it can be repeated after an error. Dates and captions are copied. Hearts and
+// properties that apps have set are not.
 func CopyFiles(ctx context.Context, to *space.FS, dir string, from *space.FS, paths ...string) (CopyResult, error) {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(space.MaxConcurrentWrites)
@@ -41,11 +43,12 @@ func CopyFiles(ctx context.Context, to *space.FS, dir string, from *space.FS, pa
 	return p.result, err
 }
 
+// copyJob holds the state of one call to [CopyFiles].
 type copyJob struct {
 	to, from *space.FS
 	group    *errgroup.Group
 
-	mu     sync.Mutex // guards count
+	mu     sync.Mutex // guards result
 	result CopyResult
 }
 

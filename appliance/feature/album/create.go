@@ -13,15 +13,17 @@ import (
 // CreateOptions describes a new album.
 type CreateOptions struct {
 	Title string
-	// IsSharedFolder makes it a shared folder.
+	// IsSharedFolder creates a shared folder instead of a photo album.
 	IsSharedFolder bool
-	// Members are those beside its maker.
+	// Members are the members other than the creator.
 	Members []circlestate.Member
-	// IdempotencyKey tells this wish from the person's others: made twice, it is one album. Empty: it is another each time.
+	// IdempotencyKey identifies this request among those of the user. Two requests with the same
+	// key create one album. If the key is empty, every request creates a new album.
 	IdempotencyKey string
 }
 
-// CreateAlbum makes an album that a person owns; space.ErrBoxOutdated below joint.Level.
+// CreateAlbum creates an album that the user owns. It returns [space.ErrBoxOutdated] if the
+// circle's format level is below [sharedspace.MinFormatLevel].
 func (s Albums) CreateAlbum(ctx context.Context, user ident.AccountID, opts CreateOptions) (Album, error) {
 	title, err := sharedspace.CleanTitle(opts.Title)
 	if err != nil {

@@ -15,7 +15,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// testEnv is one box with four people, each named for what they may in the albums that it makes.
+// testEnv is one box with four users. Each user is named after the right that createAlbum gives
+// them.
 type testEnv struct {
 	*appliancetest.Box
 	t          *testing.T
@@ -56,7 +57,7 @@ func (f testEnv) createAlbum(title string) album.Album {
 	return a
 }
 
-// userFS is the one that the doors get.
+// userFS returns the view of an album that the frontends get for this user.
 func (f testEnv) userFS(login, name string) *space.FS {
 	f.t.Helper()
 	fs, err := f.Space(f.t.Context(), f.accountIDs[login], name)
@@ -64,7 +65,7 @@ func (f testEnv) userFS(login, name string) *space.FS {
 	return fs
 }
 
-// writeFile writes a file, and the folders above it.
+// writeFile writes a file and creates its parent folders.
 func (f testEnv) writeFile(fs *space.FS, path, text string) space.Info {
 	f.t.Helper()
 	dir, _ := space.Split(path)

@@ -12,7 +12,7 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// reactionsDir is the folder at the top of an album that has its hearts and comments.
+// reactionsDir is the top-level folder of an album that stores its hearts and comments.
 const reactionsDir = ".about"
 
 func isReactionsPath(path string) bool {
@@ -20,14 +20,14 @@ func isReactionsPath(path string) bool {
 	return strings.EqualFold(top, reactionsDir)
 }
 
-// HideReactions returns the store of an album without its hearts and comments.
+// HideReactions wraps the store of an album so that the folder of hearts and comments is invisible.
 func HideReactions(store space.Store) space.Store { return filteredStore{store} }
 
-// filteredStore is an album in which the folder about is not there. Who asks for a page of a list gets a
-// full one, since a short one is taken for the last.
+// filteredStore is an album's store with reactionsDir hidden. A paginated listing still returns
+// full pages, because callers treat a short page as the last one.
 type filteredStore struct{ space.Store }
 
-// Shard returns the album's ID, zero for a store that is none of a circle's.
+// Shard returns the album's shard ID, or zero if the store does not belong to a circle.
 func (f filteredStore) Shard() ident.ShardID {
 	return space.New(space.Config{Store: f.Store}).Identity().Shard
 }
@@ -90,7 +90,8 @@ func (f filteredStore) ListTrash(ctx context.Context, from string, limit int) ([
 	return filterTrash(ctx, f.Store, from, limit, func(r catalog.TrashEntry) bool { return !isReactionsPath(r.Path) })
 }
 
-// filterTrash returns up to limit of the removed things that are wanted.
+// filterTrash returns up to limit trash entries for which match reports true, starting at the
+// cursor from.
 func filterTrash(ctx context.Context, s space.HistoryReader, from string, limit int, match func(catalog.TrashEntry) bool) (list []catalog.TrashEntry, _ error) {
 	for {
 		rows, err := s.ListTrash(ctx, from, pageSize)
@@ -105,7 +106,7 @@ func filterTrash(ctx context.Context, s space.HistoryReader, from string, limit 
 	}
 }
 
-// pageSize is how many rows are read at once.
+// pageSize is the number of entries that are read from the store at a time.
 const pageSize = 1000
 
 func isReactionsResult(x catalog.SearchResult) bool { return isReactionsPath(x.Path) }
@@ -155,7 +156,7 @@ func (f filteredStore) Size(ctx context.Context, path string) (int64, error) {
 	return max(size-commentSize, 0), err
 }
 
-// commentBytes returns the bytes of the comments.
+// commentBytes returns the total size of the comments in bytes.
 func (f filteredStore) commentBytes(ctx context.Context) (int64, error) {
 	size, err := f.Store.Size(ctx, reactionsDir)
 	if errors.Is(err, catalog.ErrNotFound) {
@@ -164,7 +165,8 @@ func (f filteredStore) commentBytes(ctx context.Context) (int64, error) {
 	return size, err
 }
 
-// Write refuses the name about at any depth: what is brought back from a folder that is gone comes to the top.
+// Write rejects the name reactionsDir at any depth. An item whose parent folder no longer exists is
+// restored to the top level, where that name is reserved.
 func (f filteredStore) Write(ctx context.Context, author ident.AccountID, op catalog.Op, insist int) (catalog.Outcome, int, error) {
 	if isReactionsPath(op.Name) || isReactionsPath(op.ToName) {
 		return catalog.Outcome{}, 0, catalog.ErrBadName

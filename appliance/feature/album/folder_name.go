@@ -10,14 +10,18 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// maxFolderNameBytes leaves room in a name of 255 bytes for what tells two of one title apart.
+// maxFolderNameBytes limits a folder name, in bytes. It leaves room within 255 bytes for the suffix
+// that distinguishes albums with the same title.
 const maxFolderNameBytes = 200
 
-// reservedNamePattern matches what Windows takes for a device, and what looks like the name of an album's space.
+// reservedNamePattern matches Windows device names and names that look like the name of an album's
+// space.
 var reservedNamePattern = regexp.MustCompile(`(?i)^((con|prn|aux|nul|com\d|lpt\d) *(\.|$)|album\.[0-9a-f]{16}$)`)
 
-// assignFolderNames gives albums, the oldest first, their Folder. The oldest of a title has it plain; the
-// others have a mark of their own behind it, not a number, so that none moves up into the place of another.
+// assignFolderNames sets the FolderName of each album in list, which must be sorted oldest first.
+// The oldest album with a given title gets the plain name. The others get a suffix derived from
+// their ID. The suffix is not a sequence number, so that an album does not move up and take over
+// the name of another.
 func assignFolderNames(list []Album, login string) {
 	fold := cases.Fold()
 	taken := map[string]bool{fold.String(login): true}
@@ -31,7 +35,8 @@ func assignFolderNames(list []Album, login string) {
 	}
 }
 
-// FolderNameForTitle returns a title as a name that every system allows, and none hides.
+// FolderNameForTitle converts a title to a folder name that every operating system allows and none
+// treats as hidden.
 func FolderNameForTitle(title string) string {
 	name := strings.Map(func(r rune) rune {
 		switch {

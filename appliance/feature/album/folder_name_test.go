@@ -11,6 +11,7 @@ import (
 	"redhen/provision/ident"
 )
 
+// folderNamesFor returns the folder names that albums with these titles get for the user "ada".
 func folderNamesFor(titles ...string) (names []string) {
 	var list []Album
 	for i, title := range titles {

@@ -11,19 +11,20 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// UserHearts is those of one person in one album.
+// UserHearts reads and sets the hearts that one user has given in one album.
 type UserHearts struct {
 	reactions *ReactionStore
 	user      ident.AccountID
 	albumName string
 }
 
-// HeartsForUser returns those of a person in the album that has a Name.
+// HeartsForUser returns the hearts of a user in the album with the given [Album.Name].
 func (t *ReactionStore) HeartsForUser(user ident.AccountID, name string) UserHearts {
 	return UserHearts{t, user, name}
 }
 
-// HeartedFiles returns the files that have one, removed ones too.
+// HeartedFiles returns the set of files to which the user has given a heart, including files in the
+// trash.
 func (h UserHearts) HeartedFiles(ctx context.Context) (map[catalog.NodeID]bool, error) {
 	sp, err := h.reactions.albums.LookupActiveSpace(h.user, h.albumName, circlestate.PermissionView)
 	if err != nil {
@@ -42,7 +43,7 @@ func (h UserHearts) HeartedFiles(ctx context.Context) (map[catalog.NodeID]bool, 
 	return given, nil
 }
 
-// SetHeart gives one to the file that has a path, or takes it back.
+// SetHeart gives the user's heart to the file at path, or withdraws it if heart is false.
 func (h UserHearts) SetHeart(ctx context.Context, path string, heart bool) error {
 	file, err := h.reactions.ForFile(ctx, h.user, h.albumName, path)
 	if err != nil {

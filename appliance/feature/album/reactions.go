@@ -21,68 +21,73 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Limits of hearts and comments.
+// Limits on hearts and comments.
 const (
-	// MaxCommentLength is how many letters a comment may have.
+	// MaxCommentLength is the maximum length of a comment in characters.
 	MaxCommentLength = 2000
-	// MaxReactionsPerHour is how many hearts and comments a box takes from one person in an hour.
+	// MaxReactionsPerHour is the number of hearts and comments that a box accepts from one user per
+	// hour.
 	MaxReactionsPerHour = 100
-	// maxCommentsShown is how many comments on one photo are read, the latest.
+	// maxCommentsShown is the maximum number of comments that are read for one photo. The most
+	// recent ones are read.
 	maxCommentsShown = 200
 )
 
-// maxParallelReads is how many comments are read at once: each may be at another house.
+// maxParallelReads is the number of comments that are read in parallel. Each may have to be fetched
+// from another house.
 const maxParallelReads = 8
 
-// Why a heart or a comment is refused.
+// Errors for a rejected heart or comment.
 var (
-	// ErrInvalidComment: it is empty or too long.
+	// ErrInvalidComment means that the comment is empty or too long.
 	ErrInvalidComment = errors.New("not a possible comment")
-	// ErrRateLimited: the person has given MaxReactionsPerHour.
+	// ErrRateLimited means that the user has reached MaxReactionsPerHour.
 	ErrRateLimited = errors.New("too many hearts and comments in an hour")
 )
 
-// ReactionStore is the hearts and comments of all albums; who may look may give them. A box has one. It is
-// safe for concurrent use.
+// ReactionStore stores the reactions (hearts and comments) of all albums. Every user who may view
+// an album may react to its files. Each box has one ReactionStore. It is safe for concurrent use.
 type ReactionStore struct {
 	albums       Albums
 	monotonicNow func() time.Time
 
-	mu              sync.Mutex // guards given
+	mu sync.Mutex // guards recentReactions
+	// recentReactions holds the times of each user's recent reactions, for rate limiting.
 	recentReactions map[ident.AccountID][]time.Time
 }
 
-// NewReactionStore returns that of some albums; ran has a monotonic reading.
+// NewReactionStore returns a ReactionStore for the given albums. The times that monotonicNow
+// returns must carry a monotonic clock reading.
 func NewReactionStore(albums Albums, monotonicNow func() time.Time) *ReactionStore {
 	return &ReactionStore{albums: albums, monotonicNow: monotonicNow, recentReactions: map[ident.AccountID][]time.Time{}}
 }
 
-// FileReactions is one file of an album, as a person has it.
+// FileReactions lets one user read and change the reactions to one file of an album.
 type FileReactions struct {
 	store     *ReactionStore
 	fullFS    *space.FS
-	dir       string // below about
+	dir       string // the file's folder below reactionsDir
 	isManager bool
 }
 
-// Comment is what somebody wrote.
+// Comment is a user's comment on a file.
 type Comment struct {
-	// ID tells it from the others on its file.
+	// ID is unique among the comments on one file.
 	ID        string
 	Author    ident.AccountID
 	CreatedAt time.Time
 	Text      string
-	// CanDelete says that the person who reads may remove it.
+	// CanDelete reports whether the user who reads the comment may delete it.
 	CanDelete bool
 }
 
-// ReactionList is what people said about one file, the earliest first.
+// ReactionList holds the hearts and comments of one file, oldest first.
 type ReactionList struct {
 	Hearts   []ident.AccountID
 	Comments []Comment
 }
 
-// ForFile returns the file of an album that has a path.
+// ForFile returns the user's handle on the reactions to the file at path in the named album.
 func (t *ReactionStore) ForFile(ctx context.Context, user ident.AccountID, name, path string) (FileReactions, error) {
 	sp, err := t.albums.LookupActiveSpace(user, name, circlestate.PermissionView)
 	if err != nil {
@@ -95,7 +100,8 @@ func (t *ReactionStore) ForFile(ctx context.Context, user ident.AccountID, name,
 	return FileReactions{t, space.New(t.albums.fullViewConfig(sp, user)), "/" + reactionsDir + "/" + info.NodeID.String(), sp.PermissionOf(user) == circlestate.PermissionManage}, err
 }
 
-// checkRateLimit notes one more heart or comment of a person, unless that is too many.
+// checkRateLimit counts one heart or comment against the user's hourly limit. It returns
+// [ErrRateLimited] if the limit has been reached.
 func (t *ReactionStore) checkRateLimit(user ident.AccountID) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -108,7 +114,7 @@ func (t *ReactionStore) checkRateLimit(user ident.AccountID) error {
 	return nil
 }
 
-// SetHeart gives the file the person's heart, or takes it back.
+// SetHeart gives the user's heart to the file, or withdraws it if on is false.
 func (a FileReactions) SetHeart(ctx context.Context, on bool) error {
 	name := string(a.fullFS.Account())
 	if on {
@@ -117,7 +123,8 @@ func (a FileReactions) SetHeart(ctx context.Context, on bool) error {
 	return a.deleteReaction(ctx, a.dir+"/heart/"+name)
 }
 
-// AddComment adds a comment. begun is when the person was given the form: sent twice, it is there once.
+// AddComment adds a comment. The time formIssuedAt is when the user received the comment form. It
+// is part of the comment's ID, so a form that is submitted twice creates one comment.
 func (a FileReactions) AddComment(ctx context.Context, text string, formIssuedAt time.Time) error {
 	text, err := sanitizeComment(text)
 	if err != nil {
@@ -126,7 +133,8 @@ func (a FileReactions) AddComment(ctx context.Context, text string, formIssuedAt
 	return a.writeReaction(ctx, a.dir+"/said", formIssuedAt.UTC().Format("20060102T150405.000")+"-"+string(a.fullFS.Account())+".txt", text)
 }
 
-// sanitizeComment returns a comment as it is stored: lines, and nothing else that steers a screen.
+// sanitizeComment returns a comment in its stored form, without control characters other than
+// newlines.
 func sanitizeComment(text string) (string, error) {
 	text = strings.TrimSpace(strings.Map(func(r rune) rune {
 		switch {
@@ -143,6 +151,8 @@ func sanitizeComment(text string) (string, error) {
 	return text, nil
 }
 
+// writeReaction stores a heart or comment as a file. It does nothing if the file already has this
+// text.
 func (a FileReactions) writeReaction(ctx context.Context, dir, name, text string) error {
 	if existing, err := a.readText(ctx, dir+"/"+name); err == nil && existing == text {
 		return nil
@@ -161,7 +171,8 @@ func (a FileReactions) writeReaction(ctx context.Context, dir, name, text string
 	return err
 }
 
-// DeleteComment removes a comment: one's own, or any for who cares for the album.
+// DeleteComment deletes a comment. Users may delete their own comments, and managers of the album
+// may delete any.
 func (a FileReactions) DeleteComment(ctx context.Context, id string) error {
 	if err := space.CheckName(id); err != nil {
 		return err
@@ -191,7 +202,7 @@ func ignoreNotFound(err error) error {
 	return err
 }
 
-// ListReactions returns the hearts and comments.
+// ListReactions returns the file's hearts and comments.
 func (a FileReactions) ListReactions(ctx context.Context) (s ReactionList, err error) {
 	hearts, err := a.listOldestFirst(ctx, "heart")
 	if err != nil {
@@ -216,7 +227,7 @@ func (a FileReactions) ListReactions(ctx context.Context) (s ReactionList, err e
 		})
 	}
 	err = readers.Wait()
-	s.Comments = slices.DeleteFunc(s.Comments, func(c Comment) bool { return c.Text == "" }) // removed in this moment
+	s.Comments = slices.DeleteFunc(s.Comments, func(c Comment) bool { return c.Text == "" }) // deleted while being read
 	return s, err
 }
 
@@ -236,10 +247,11 @@ func (a FileReactions) readText(ctx context.Context, path string) (string, error
 	return string(text), err
 }
 
-// ReactionCounts counts what was said about one file.
+// ReactionCounts holds the number of hearts and comments on one file.
 type ReactionCounts struct{ Hearts, Comments int }
 
-// CountsByPath returns those of an album's files that have hearts or comments, by their paths.
+// CountsByPath returns the reaction counts of an album's files, keyed by path. Files without hearts
+// or comments are omitted.
 func (t *ReactionStore) CountsByPath(ctx context.Context, user ident.AccountID, name string) (map[string]ReactionCounts, error) {
 	sp, err := t.albums.LookupActiveSpace(user, name, circlestate.PermissionView)
 	if err != nil {
@@ -261,7 +273,7 @@ func (t *ReactionStore) CountsByPath(ctx context.Context, user ident.AccountID, 
 	}
 	byPath := map[string]ReactionCounts{}
 	for node, counts := range byNode {
-		id, _ := hex.DecodeString(node) // what is none is not found
+		id, _ := hex.DecodeString(node) // an invalid name gives an ID that is not found
 		info, errFind := fullFS.Locate(ctx, id)
 		if errFind == nil {
 			byPath[info.Path] = counts

@@ -9,14 +9,15 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Search returns the albums of a person whose titles have all words of a text.
+// Search returns the user's albums whose titles contain every word of text.
 func (s Albums) Search(user ident.AccountID, text string) ([]Album, error) {
 	list, err := s.ListForUser(user)
 	query := collation.ParseQuery(text)
 	return slices.DeleteFunc(list, func(a Album) bool { return !query.Matches(a.Title) }), err
 }
 
-// Orphans returns the albums whose last person has left the circle. They stay until a keeper has answered.
+// Orphans returns the albums whose last member has left the circle. They remain until a keeper
+// decides what happens to them.
 func (s Albums) Orphans() (list []Album, err error) {
 	spaces, err := s.Spaces.OrphanedSpaces()
 	for _, sp := range spaces {
@@ -25,13 +26,13 @@ func (s Albums) Orphans() (list []Album, err error) {
 	return list, err
 }
 
-// Orphan returns the one of a Name.
+// Orphan returns the orphaned album with the given [Album.Name].
 func (s Albums) Orphan(name string) (Album, error) {
 	sp, err := s.Spaces.LookupOrphan(name)
 	return albumFromSpace(sp, ""), err
 }
 
-// CountActiveLinks counts the links to an album, or to something in it, whose end has not come.
+// CountActiveLinks returns the number of unexpired share links to an album or to anything in it.
 func (s Albums) CountActiveLinks(a Album, now time.Time) (n int, err error) {
 	err = s.Circle.ViewCircleState(func(v circlestate.View) error {
 		for _, k := range v.ShareLinks(a.ID) {

@@ -15,17 +15,18 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// Several files are under way at once, for each waits for the other houses: so many that hold
-// manifest.MaxChunksInFlight chunks, or smallFilesPerSlot in the place of each.
+// Several files are copied in parallel, because each write waits for the other houses. The limit is
+// maxParallelCopies large files, which together hold [manifest.MaxChunksInFlight] chunks. Each
+// large file can be replaced by smallFilesPerSlot files of up to maxSmallFileBytes.
 const (
 	maxParallelCopies = 4
 	smallFilesPerSlot = 16
 	maxSmallFileBytes = 256 << 10
 )
 
-// Copy brings in what waits, the newest first. What cannot be read is named, and passed over.
-// After an error, such as space.ErrFull or ErrSourceGone, it may be called again. cfg is as for Look,
-// but its Source may have been opened anew.
+// Copy imports the pending files, newest first. It records unreadable files in the plan and skips
+// them. It may be called again after an error such as [space.ErrFull] or [ErrSourceGone]. The
+// configuration must be the one passed to [Scan], except that its Source may have been reopened.
 func (p *Plan) Copy(ctx context.Context, cfg Config) error {
 	cfg.applyDefaults()
 	c := &copier{Config: cfg, Plan: p}
@@ -39,16 +40,19 @@ func (p *Plan) Copy(ctx context.Context, cfg Config) error {
 	return cmp.Or(ctx.Err(), err)
 }
 
-// RequiredSpace is how many bytes of room Copy needs to get any further, after space.ErrFull.
+// RequiredSpace returns the free space, in bytes, that Copy needs to make progress after it has
+// returned [space.ErrFull].
 func (p *Plan) RequiredSpace() int64 { return p.requiredBytes }
 
+// copier holds the state of one call to [Plan.Copy].
 type copier struct {
 	Config
 	mu sync.Mutex // guards the Plan
 	*Plan
 }
 
-// copyAll copies in rounds, so that no older file takes the last room from a newer one.
+// copyAll copies the files in batches, so that an older file never takes the last free space from a
+// newer one.
 func (c *copier) copyAll(ctx context.Context) error {
 	for c.HasWork() {
 		freeBytes, err := c.Store.FreeSpace(ctx)
@@ -57,7 +61,8 @@ func (c *copier) copyAll(ctx context.Context) error {
 		}
 		before := c.Imported
 		c.requiredBytes = 0
-		// Files under way count twice for a moment, so a round that got somewhere is followed by another.
+		// Files in flight are briefly counted twice against the free space. A batch that ran out of
+		// space but made progress is therefore followed by another.
 		if err := c.copyBatch(ctx, c.nextBatch(freeBytes)); err != nil && (!errors.Is(err, space.ErrFull) || c.Imported == before) {
 			return err
 		}
@@ -65,7 +70,8 @@ func (c *copier) copyAll(ctx context.Context) error {
 	return nil
 }
 
-// nextBatch returns the newest items with work that fit into the room, and at least one.
+// nextBatch returns the newest items that need work and fit into the free space. It returns at
+// least one item.
 func (c *copier) nextBatch(freeBytes int64) (items []*mediaItem) {
 	for _, it := range c.items {
 		if it.state != statePending && !it.needsMetadata {
@@ -100,7 +106,7 @@ func (c *copier) copyBatch(ctx context.Context, items []*mediaItem) error {
 			case it.needsMetadata:
 				return c.updateMetadata(ctx, it)
 			}
-			return c.copyItem(ctx, it) // what is under way ends, whatever becomes of the others
+			return c.copyItem(ctx, it) // ctx lets a started copy finish even if another fails
 		})
 	}
 	return cmp.Or(group.Wait(), ctx.Err())
@@ -131,10 +137,11 @@ func (c *copier) copyItem(ctx context.Context, it *mediaItem) error {
 	return nil
 }
 
-// Bounds of what is kept with a photo.
+// Limits on the metadata stored with a photo: the number of albums, and the lengths of an album
+// title and of the source folder.
 const maxAlbums, maxAlbumTitleBytes, maxSourceFolderBytes = 40, 200, 1000
 
-// sidecarMetadata returns the item with what only the export tells of it.
+// sidecarMetadata describes the item with the metadata that only the export provides.
 func (it *mediaItem) sidecarMetadata() IncomingFile {
 	a := IncomingFile{Path: it.destPath, Size: it.Size, Favourite: it.metadata.Favourite, Caption: it.metadata.Caption}
 	for _, title := range it.metadata.Albums[:min(len(it.metadata.Albums), maxAlbums)] {
@@ -149,7 +156,7 @@ func (it *mediaItem) sidecarMetadata() IncomingFile {
 func (c *copier) incomingFile(it *mediaItem) IncomingFile {
 	a := it.sidecarMetadata()
 	a.ModTime, a.ImportID, a.IsContentStored = it.ModTime, c.Stats.ID, c.isContentStored(it)
-	if w := it.takenAt; !w.IsZero() && (it.ZipPath() != "" || !it.metadata.TakenAt.IsZero()) { // in an export the time is that of the packing
+	if w := it.takenAt; !w.IsZero() && (it.ZipPath() != "" || !it.metadata.TakenAt.IsZero()) { // in an export, the file time is the time of packing
 		a.ModTime = time.Date(w.Year(), w.Month(), w.Day(), w.Hour(), w.Minute(), w.Second(), 0, c.Zone)
 	}
 	if !space.IsValidFileTime(a.ModTime) {

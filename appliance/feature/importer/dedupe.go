@@ -13,8 +13,9 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// dedupeAndAssignPaths finds what the source has twice and what is here already, and gives the rest places.
-// Only files whose size another has, too, are read for that.
+// dedupeAndAssignPaths finds the duplicates within the source and the files that the store already
+// has, and assigns destination paths to the rest. It reads a file only if another file has the same
+// size.
 func (l *scanner) dedupeAndAssignPaths(ctx context.Context) error {
 	l.groupShots()
 	bySize := map[int64][]*mediaItem{}
@@ -30,7 +31,7 @@ func (l *scanner) dedupeAndAssignPaths(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, it := range l.items { // in the order of the source, which disks like
+	for _, it := range l.items { // source order is fastest for disks
 		if len(bySize[it.Size]) > 1 || existingBySize[it.Size] != nil {
 			if err := l.dropOnError(it, l.withReader(it, func(r *sourcefs.Reader) error { return it.computeFingerprint(ctx, r) })); err != nil {
 				return err
@@ -49,7 +50,8 @@ func (l *scanner) dedupeAndAssignPaths(ctx context.Context) error {
 
 var monthFolderPattern = regexp.MustCompile(`(?i)^` + PhotosDir + `/\d{4}/\d\d/[^/]*$`)
 
-// isUnsortedSourceFile reports whether a file of the store is one that is to be brought, and not yet in order.
+// isUnsortedSourceFile reports whether a file of the store is itself part of the source and is not
+// yet in a month folder.
 func (c Config) isUnsortedSourceFile(p string) bool {
 	return c.SourceIsStore && !monthFolderPattern.MatchString(p) && slices.ContainsFunc(c.Paths, func(name string) bool {
 		dir, err := space.Clean(name)
@@ -63,7 +65,8 @@ func (it *mediaItem) computeFingerprint(ctx context.Context, r *sourcefs.Reader)
 	return err
 }
 
-// mergeDuplicates keeps one of all items with the same bytes, with what is known of any.
+// mergeDuplicates keeps one item of each set with identical content, and gives it the metadata of
+// all of them.
 func (l *scanner) mergeDuplicates() {
 	l.removeDropped()
 	byFingerprint := map[manifest.Fingerprint]*mediaItem{}
@@ -86,11 +89,13 @@ func (l *scanner) mergeDuplicates() {
 	l.removeDropped()
 }
 
-// isPreferredDuplicate reports whether a is rather kept than b: it has its film, or the plainer name.
+// isPreferredDuplicate reports whether a should be kept in preference to its duplicate b. The item
+// with more companion files, such as its video, wins, and then the one with the shorter name.
 func isPreferredDuplicate(a, b *mediaItem) bool {
 	return cmp.Or(len(b.companions)-len(a.companions), len(a.destName)-len(b.destName), strings.Compare(a.Path, b.Path)) < 0
 }
 
+// mergeDuplicate drops a duplicate from the plan and merges its metadata into the item.
 func (it *mediaItem) mergeDuplicate(duplicate *mediaItem) {
 	duplicate.state = stateDropped
 	if it.takenAt.IsZero() || duplicate.isDateExternal && !it.isDateExternal && !duplicate.metadata.IsUploadTime {
@@ -103,7 +108,7 @@ func (it *mediaItem) mergeDuplicate(duplicate *mediaItem) {
 	it.metadata.Albums = slices.Compact(albums)
 }
 
-// markExisting marks the items whose bytes the store has.
+// markExisting marks the items whose content the store already has.
 func (l *scanner) markExisting(ctx context.Context, existingBySize map[int64][]ExistingFile) error {
 	byFingerprint := map[manifest.Fingerprint]ExistingFile{}
 	for _, list := range existingBySize {

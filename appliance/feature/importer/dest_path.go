@@ -15,14 +15,17 @@ import (
 	"redhen/appliance/media/photometa"
 )
 
-// A moment is what a camera wrote at once: IMG_1.HEIC with IMG_1.MOV or IMG_1_HEIC.MOV,
-// PXL_1.MP.jpg with PXL_1.MP, a raw file with its JPEG. Its files share a stem, and a number.
+// nameSuffixPattern matches the part of a file name that follows the stem.
+//
+// A shot is the set of files that a camera wrote at once: IMG_1.HEIC with IMG_1.MOV or
+// IMG_1_HEIC.MOV, PXL_1.MP.jpg with PXL_1.MP, or a raw file with its JPEG. The files of a shot
+// share a stem, and they get the same number if the stem is taken.
 var nameSuffixPattern = regexp.MustCompile(`(?i)(_heic|_hevc|_jpg|\.mp)?\.[a-z0-9]{1,5}$`)
 
-// maxStemBytes leaves room in a name for a number and a tail, in bytes.
+// maxStemBytes limits the stem so that the name has room for a number and a suffix.
 const maxStemBytes = 230
 
-// splitStem returns the stem and the tail of a name that a box can keep.
+// splitStem converts a name to one that a box can store, and splits it into stem and suffix.
 func splitStem(name string) (stem, suffix string) {
 	name = space.SanitizePath(name)
 	suffix = nameSuffixPattern.FindString(name)
@@ -38,13 +41,14 @@ func splitStem(name string) (stem, suffix string) {
 
 func foldCase(s string) string { return cases.Fold().String(s) }
 
-// groupShots finds the items of one moment. They may lie in different parts of an export.
+// groupShots groups the items that belong to the same shot. They may be in different parts of an
+// export.
 func (l *scanner) groupShots() {
 	sameStem := map[string][]*mediaItem{}
 	for _, it := range l.items {
 		stem, _ := splitStem(it.destName)
 		folder := it.Folder()
-		if !it.metadata.TakenAt.IsZero() { // unpacked parts differ further up
+		if !it.metadata.TakenAt.IsZero() { // extracted parts differ in their parent folders
 			folder = path.Base(folder)
 		}
 		key := folder + "/" + foldCase(stem)
@@ -58,7 +62,7 @@ func (l *scanner) groupShots() {
 	}
 }
 
-// compareDatePriority orders the files of a moment: first the one whose date counts.
+// compareDatePriority orders the files of a shot so that the file whose date applies comes first.
 func compareDatePriority(a, b *mediaItem) int {
 	rank := func(it *mediaItem) (n int) {
 		if it.takenAt.IsZero() {
@@ -72,7 +76,8 @@ func compareDatePriority(a, b *mediaItem) int {
 	return rank(a) - rank(b)
 }
 
-// formShot makes a moment of the first item and those that fit it, and returns the others.
+// formShot forms a shot from the first item and the items that match it, and returns the remaining
+// items.
 func formShot(sameStem []*mediaItem) (others []*mediaItem) {
 	first, suffixes := sameStem[0], map[string]bool{}
 	var companions []*mediaItem
@@ -95,7 +100,8 @@ func formShot(sameStem []*mediaItem) (others []*mediaItem) {
 	return others
 }
 
-// shotItems returns the items of its moment that are in the plan, the leading one first.
+// shotItems returns the items of the same shot that are still in the plan, starting with the one
+// whose date applies.
 func (it *mediaItem) shotItems() []*mediaItem {
 	if it.companions == nil {
 		return []*mediaItem{it}
@@ -103,7 +109,8 @@ func (it *mediaItem) shotItems() []*mediaItem {
 	return slices.DeleteFunc(slices.Clone(it.companions), func(m *mediaItem) bool { return m.state == stateDropped })
 }
 
-// shotDate is when its moment is taken to have been: without a date, by the file's time.
+// shotDate returns the date of the item's shot. If the shot has no date, it returns the file's
+// modification time.
 func (it *mediaItem) shotDate(zone *time.Location) time.Time {
 	if it.companions != nil {
 		it = it.companions[0]
@@ -114,10 +121,11 @@ func (it *mediaItem) shotDate(zone *time.Location) time.Time {
 	return it.takenAt
 }
 
-// pathAllocator are the paths that are taken, folded, and the same without their tails.
+// pathAllocator tracks the destination paths that are taken, case-folded, both with and without
+// their suffixes.
 type pathAllocator struct {
 	paths, stems map[string]bool
-	lastNumber   map[string]int // the highest number that a stem was given
+	lastNumber   map[string]int // the highest number given to each stem
 }
 
 func newPathAllocator() pathAllocator {
@@ -129,10 +137,10 @@ func (p pathAllocator) markTaken(file string) {
 	p.paths[file], p.stems[strings.TrimSuffix(file, nameSuffixPattern.FindString(file))] = true, true
 }
 
-// assignPaths puts the items in order and gives each that waits its path.
+// assignPaths sorts the items and assigns a destination path to each pending one.
 //
-// Invariant: a moment gets the first number that is free when its turn comes. So it gets the
-// same one again, whichever of the others have arrived meanwhile.
+// Invariant: a shot gets the first number that is free when its turn comes. A repeated import
+// therefore gives it the same number, whichever other files have been imported in the meantime.
 func (l *scanner) assignPaths(names pathAllocator) {
 	slices.SortFunc(l.items, func(a, b *mediaItem) int {
 		return cmp.Or(b.shotDate(l.Zone).Compare(a.shotDate(l.Zone)), strings.Compare(a.Path, b.Path), cmp.Compare(a.Size, b.Size))
@@ -157,7 +165,9 @@ func (l *scanner) assignPaths(names pathAllocator) {
 	}
 }
 
-// existingShotStem returns the path without its tail of a file of the moment that is here, if the others fit beside it.
+// existingShotStem returns the path, without suffix, of a file of the shot that is already in the
+// store. The result ok is false if there is no such file or if the other files of the shot cannot
+// be stored next to it.
 func (p pathAllocator) existingShotStem(shot []*mediaItem) (stem string, ok bool) {
 	at := slices.IndexFunc(shot, func(m *mediaItem) bool { return m.destPath != "" })
 	if at < 0 {
@@ -170,7 +180,7 @@ func (p pathAllocator) existingShotStem(shot []*mediaItem) (stem string, ok bool
 	})
 }
 
-// allocateStem returns the stem, or the first one numbered after it that nothing has.
+// allocateStem returns stem if no file uses it, and otherwise its first unused numbered variant.
 func (p pathAllocator) allocateStem(stem string) string {
 	key := foldCase(stem)
 	for n := p.lastNumber[key] + 1; ; n++ {

@@ -13,32 +13,35 @@ import (
 var (
 	googlePartPattern = regexp.MustCompile(`(?i)^(takeout-\d{8}T\d{6}Z(?:-\d+)?)-(\d{3})(?: ?\(\d+\))?\.(?:zip|tgz)$`)
 	applePartPattern  = regexp.MustCompile(`(?i)^(.*) (?:Part|Teil) (\d{1,3}) (?:of|von) (\d{1,3})(?: ?\(\d+\))?\.zip$`)
-	// A film that is too large for a zip of a Takeout is a part by itself.
+	// A video that is too large for a Takeout zip file is a part of its own.
 	videoPartPattern = regexp.MustCompile(`(?i)-(\d{3})\.(?:mp4|mov|m4v|avi|mts|mkv)$`)
 )
 
-// maxListedMissingParts is how many missing parts are named.
+// maxListedMissingParts is the maximum number of missing parts that are listed by number.
 const maxListedMissingParts = 20
 
-// partTracker has the numbers of the parts of the exports in a source. The zero value has none.
+// partTracker collects the part numbers of the exports in a source in order to detect missing
+// parts. The zero value is empty and ready to use.
 type partTracker struct {
 	exports    map[string]*exportPartSet
 	videoParts map[videoPartKey]bool
-	lastFile   string // the file that was seen last
+	lastFile   string // the most recently observed file
 }
 
+// exportPartSet records which parts of one multi-part export have been found.
 type exportPartSet struct {
 	folder, numberFormat string
 	found                map[int]bool
-	minParts             int // at least
+	minParts             int // lower bound on the number of parts
 }
 
+// videoPartKey identifies a video that may be a part of the export in the same folder.
 type videoPartKey struct {
 	folder     string
 	partNumber int
 }
 
-// observeFile takes note of a file if it is a part.
+// observeFile records a file if its name is that of an export part.
 func (n *partTracker) observeFile(file string) {
 	if file == n.lastFile {
 		return
@@ -57,7 +60,7 @@ func (n *partTracker) observeFile(file string) {
 }
 
 func parsePartNumber(digits string) int {
-	n, _ := strconv.Atoi(digits) // three at most
+	n, _ := strconv.Atoi(digits) // at most three digits, so it cannot fail
 	return n
 }
 
@@ -70,7 +73,8 @@ func (n *partTracker) addPart(name string, first exportPartSet, part, total int)
 	e.found[part], e.minParts = true, max(e.minParts, part, total)
 }
 
-// missingParts returns how many parts are missing, and the numbers of the first.
+// missingParts returns the number of missing parts and a comma-separated list of the first few part
+// numbers.
 func (n *partTracker) missingParts() (count int, names string) {
 	var first []string
 	for _, name := range slices.Sorted(maps.Keys(n.exports)) {

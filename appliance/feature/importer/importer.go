@@ -1,6 +1,12 @@
-// Package importer takes the photos and films of a disk or an export into somebody's files.
-// Look makes a Plan and writes nothing; Plan.Copy carries it out. Both may be begun again
-// at any time, and end as if they had never been broken off. See DESIGN.md.
+// Package importer imports photos and videos from a disk, or from the export of a photo service,
+// into a user's space (a replicated file tree).
+//
+// [Scan] builds a [Plan] and writes nothing. [Plan.Copy] carries the plan out. Both can be
+// restarted at any time, and the result is the same as if they had never been interrupted. See
+// DESIGN.md.
+//
+// A sidecar is a metadata file that an export stores next to its photos. A Takeout is an export
+// from Google Photos. A large export consists of several numbered parts.
 package importer
 
 import (
@@ -13,32 +19,36 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// PhotosDir is the folder below which photos are put, by year and month.
+// PhotosDir is the folder below which imported photos are stored, by year and month.
 const PhotosDir = "/Photos"
 
-// The properties of what was brought in.
+// Names of the file properties that an import sets.
 const (
-	// ImportMarkerProp says with which import a file came, and with which bytes: "ID SUM".
+	// ImportMarkerProp records which import created a file and a checksum of the imported content,
+	// in the form "ID SUM".
 	ImportMarkerProp = "redhen:brought"
-	// AlbumsProp has the titles of the albums that a photo was in, as a list in JSON.
+	// AlbumsProp holds the titles of the albums that contained a photo, as a JSON array.
 	AlbumsProp = "redhen:albums"
-	// CaptionProp has what somebody wrote below a photo.
+	// CaptionProp holds the photo's caption.
 	CaptionProp = "redhen:caption"
-	// ImportedStarProp says that an import gave a star: one that is taken away is not given again.
+	// ImportedStarProp records that an import marked the photo as a favourite. If the user removes
+	// the mark, a later import does not set it again.
 	ImportedStarProp = "redhen:star"
-	// SourceFolderProp has the folder of the source that a photo lay in, where no album tells more.
+	// SourceFolderProp holds the folder of the source that contained the photo. It is set only if
+	// no sidecar describes the photo.
 	SourceFolderProp = "redhen:folder"
-	// ReportProp marks the report of an import, by its ID.
+	// ReportProp marks the report file of an import. Its value is the import's ID.
 	ReportProp = "redhen:report"
 )
 
-// MaxPhotos bounds the photos and films of one import: its plan is in memory.
+// MaxPhotos limits the number of photos and videos in one import, because the plan is held in
+// memory.
 const MaxPhotos = 200_000
 
 var (
-	// ErrSourceGone says that the source is not there any more.
+	// ErrSourceGone means that the source has become unavailable.
 	ErrSourceGone = errors.New("the source is gone")
-	// ErrTooManyPhotos says that a source has more than MaxPhotos.
+	// ErrTooManyPhotos means that the source has more than MaxPhotos photos and videos.
 	ErrTooManyPhotos = errors.New("too many photos at once")
 
 	errEmptyFile = errors.New("an empty file")
@@ -46,69 +56,81 @@ var (
 	errNotMedia  = errors.New("no photo or film")
 )
 
-// ID names an import by what its source has: the same source gives the same.
+// ID identifies an import. It is derived from the contents of the source, so the same source gives
+// the same ID.
 type ID string
 
-// ExistingFile is a photo or film that somebody has.
+// ExistingFile describes a photo or video that is already in the user's files.
 type ExistingFile struct {
 	Path string `json:"path"`
 	Size int64  `json:"size"`
-	// ImportID is the import that it came with, if any.
+	// ImportID identifies the import that created the file. It is empty for other files.
 	ImportID ID `json:"from,omitempty"`
-	// HasDate says that its name, a person or an import gave it a date; Starred that it has a star, or had one from an import.
+	// HasDate is true if the file name, a user or an import has given the file a date. Starred is
+	// true if the file is a favourite or an import once made it one.
 	HasDate    bool     `json:"dated,omitempty"`
 	Starred    bool     `json:"starred,omitempty"`
 	HasCaption bool     `json:"captioned,omitempty"`
 	Albums     []string `json:"albums,omitempty"`
 }
 
-// IncomingFile is a file that is to be put among somebody's.
+// IncomingFile describes a file that is to be added to the user's files.
 type IncomingFile struct {
 	Path     string    `json:"path"`
 	Size     int64     `json:"size"`
 	ModTime  time.Time `json:"modTime,omitzero"`
 	ImportID ID        `json:"from"`
-	// TakenAt is the clock on the wall as UTC, where the bytes and the name do not tell it; else zero.
+	// TakenAt is the local wall-clock time of the photo, expressed as UTC. It is zero unless the
+	// date has to be stored because neither the content nor the name gives it.
 	TakenAt      time.Time `json:"taken,omitzero"`
 	Favourite    bool      `json:"favourite,omitempty"`
 	Albums       []string  `json:"albums,omitempty"`
 	Caption      string    `json:"caption,omitempty"`
 	SourceFolder string    `json:"folder,omitempty"`
-	// IsContentStored says that the box has the bytes already, so that they need no room.
+	// IsContentStored is true if the box already stores the content, so that the file needs no free
+	// space.
 	IsContentStored bool `json:"shared,omitempty"`
 }
 
-// Store is somebody's files: Files, or the same through the door of a box.
+// Store is the destination of an import. It is implemented by [SpaceStore] and by a client that
+// reaches a SpaceStore through the API of a box.
 type Store interface {
-	// WalkExisting shows all photos and films.
+	// WalkExisting calls each for every photo and video in the store.
 	WalkExisting(ctx context.Context, each func(ExistingFile)) error
-	// Fingerprint stands for the bytes of a file; it is zero when there is none.
+	// Fingerprint returns the fingerprint of a file's content, or zero if there is no such file.
 	Fingerprint(ctx context.Context, path string) (manifest.Fingerprint, error)
-	// FreeSpace is how many bytes may be brought.
+	// FreeSpace returns the number of bytes that may still be imported.
 	FreeSpace(ctx context.Context) (int64, error)
-	// Put stores a file, in the place of nothing; space.ErrFull when it would take the last room.
+	// Put stores a file without overwriting another. It returns [space.ErrFull] if the file would
+	// use up the remaining free space.
 	Put(ctx context.Context, a IncomingFile, content io.Reader) error
-	// AddMissingMetadata gives the file at a.Path what it lacks of date, star, albums and caption. One that is gone, or has another size, is passed over.
+	// AddMissingMetadata adds the date, favourite mark, albums and caption that the file at a.Path
+	// lacks. It skips a file that no longer exists or has a different size.
 	AddMissingMetadata(ctx context.Context, a IncomingFile) error
-	// WriteReport keeps the report of an import, in the place of an earlier one, and returns its path.
+	// WriteReport stores the report of an import, replacing an earlier report of the same import,
+	// and returns its path.
 	WriteReport(ctx context.Context, id ID, name, text string) (string, error)
 }
 
-// Config says what is brought where. Source and Store are needed.
+// Config specifies the source and the destination of an import. Source and Store are required.
 type Config struct {
 	Source sourcefs.Source
-	// Paths are the folders and files of the source that are meant; none: all.
+	// Paths are the folders and files of the source to import. If it is empty, the entire source is
+	// imported.
 	Paths []string
-	// ID is that of an import that goes on, whatever its source has by now; empty: Plan.ContentID.
+	// ID is the ID of an import to resume, even if its source has changed since. If it is empty,
+	// [Plan.ContentID] is used.
 	ID ID
-	// SourceIsStore says that the source is the Store's own files.
+	// SourceIsStore is true if the source consists of the Store's own files.
 	SourceIsStore bool
-	// IsSourcePresent reports whether the source is still there, after an error; nil: it always is.
+	// IsSourcePresent reports whether the source is still available. It is called after a read
+	// error. If it is nil, the source is always available.
 	IsSourcePresent func() bool
 	Store           Store
-	// Zone is the one for dates that do not tell theirs; nil: the machine's.
+	// Zone is the time zone for dates that do not specify one. If it is nil, the machine's zone is
+	// used.
 	Zone *time.Location
-	// OnProgress hears how far it is, from one goroutine at a time; it may be nil.
+	// OnProgress receives progress updates, from one goroutine at a time. It may be nil.
 	OnProgress func(Stats)
 }
 
@@ -127,55 +149,64 @@ func (c *Config) applyDefaults() {
 	}
 }
 
-// Stats is an import in numbers. What a source has twice counts once, and in Twice.
+// Stats holds the counters of an import. A file that occurs twice in the source is counted once,
+// and its extra copy is counted in Duplicates.
 type Stats struct {
 	ID ID `json:"id"`
-	// Scanned counts all files that were looked at.
+	// Scanned counts all files that have been examined.
 	Scanned    int `json:"seen"`
 	Photos     int `json:"photos"`
 	Videos     int `json:"films"`
 	Duplicates int `json:"twice"`
-	// FirstYear and Last are the years of those that have a date; zero when none has.
+	// FirstYear and LastYear are the range of years of the files that have a date. Both are zero if
+	// no file has one.
 	FirstYear  int   `json:"first"`
 	LastYear   int   `json:"last"`
 	TotalBytes int64 `json:"bytes"`
-	// Each photo and film was Here before, or Came, now or in an earlier run, or Waits, or failed and is among Unread.
+	// Existing counts the photos and videos that were in the store before the import. Imported
+	// counts those copied by this run or an earlier one, and Pending those still to be copied. A
+	// file that is in none of these has failed and is counted in Unreadable.
 	Existing int `json:"here"`
 	Imported int `json:"came"`
 	Pending  int `json:"waits"`
-	// ImportedBytes and PendingBytes are theirs.
+	// ImportedBytes and PendingBytes are the total sizes of the imported and the pending files.
 	ImportedBytes int64 `json:"cameBytes"`
 	PendingBytes  int64 `json:"waitBytes"`
-	// ShortfallBytes is the room that is missing for all that waits, in bytes.
+	// ShortfallBytes is the additional free space needed to import all pending files.
 	ShortfallBytes int64 `json:"lacks"`
-	// Unreadable counts what could not be read, Left what is no photo or lay in the bin.
+	// Unreadable counts the files that could not be read. Skipped counts those that are not photos
+	// or were in the export's trash.
 	Unreadable int `json:"unread"`
 	Skipped    int `json:"left"`
 	Undated    int `json:"undated"`
-	// MetadataPending counts those that are here and are still to get something from their notes, Gained those that got it.
+	// MetadataPending counts the existing files that still have to receive metadata from their
+	// sidecars. MetadataUpdated counts those that have received it.
 	MetadataPending int `json:"gains,omitempty"`
 	MetadataUpdated int `json:"gained,omitempty"`
-	// WithAlbumOrCaption counts those that have an album or a caption.
+	// WithAlbumOrCaption counts the files that belong to an album or have a caption.
 	WithAlbumOrCaption int `json:"described,omitempty"`
-	// MissingParts counts the parts of an export that the numbers of the others show to be missing; MissingPartNumbers has the first numbers.
+	// MissingParts counts the parts of an export that the numbering of the other parts shows to be
+	// missing. MissingPartNumbers lists the first few of their numbers.
 	MissingParts       int    `json:"missing,omitempty"`
 	MissingPartNumbers string `json:"missingNames,omitempty"`
-	// MissingSidecars counts the photos of a Takeout without a note, OrphanSidecars its notes without a photo: only they tell of a missing last part.
+	// MissingSidecars counts the photos of a Takeout that have no sidecar, and OrphanSidecars
+	// counts the sidecars that have no photo. These are the only signs that the last part is
+	// missing.
 	MissingSidecars int `json:"noNote,omitempty"`
 	OrphanSidecars  int `json:"noPhoto,omitempty"`
 }
 
-// IsExportIncomplete reports whether a part of the export is missing, or seems to be.
+// IsExportIncomplete reports whether a part of the export is missing or appears to be.
 func (t Stats) IsExportIncomplete() bool {
 	return t.MissingParts+t.MissingSidecars+t.OrphanSidecars > 0
 }
 
-// HasWork reports whether Copy would change anything.
+// HasWork reports whether [Plan.Copy] would change anything.
 func (t Stats) HasWork() bool { return t.Pending+t.MetadataPending > 0 }
 
-// SkippedFile is something that is not brought in.
+// SkippedFile names a file that is not imported and gives the reason.
 type SkippedFile struct {
 	Path string `json:"path"`
-	// ReasonKey is the key of a text in package words.
+	// ReasonKey is the key of a message in package i18n.
 	ReasonKey string `json:"why"`
 }

@@ -22,7 +22,7 @@ import (
 	"redhen/appliance/media/photometa"
 )
 
-// testEnv is somebody's files on a disk of a size.
+// testEnv is a user's space on a disk of configurable size.
 type testEnv struct {
 	*SpaceStore
 	t        *testing.T
@@ -65,6 +65,7 @@ func (h *testEnv) configWithFiles(files map[string][]byte) Config {
 	return Config{Source: src, Store: h.SpaceStore, Zone: time.UTC}
 }
 
+// runImport scans the source, copies its files and writes the report.
 func (h *testEnv) runImport(cfg Config) *Plan {
 	h.t.Helper()
 	p, err := Scan(h.t.Context(), cfg)
@@ -93,6 +94,7 @@ func (h *testEnv) readAllFiles() map[string]storedFile {
 	return all
 }
 
+// assertPaths checks that the space contains exactly the given files, apart from the report.
 func (h *testEnv) assertPaths(want ...string) {
 	h.t.Helper()
 	got := slices.DeleteFunc(slices.Sorted(maps.Keys(h.readAllFiles())), func(p string) bool { return p == reportPath })
@@ -131,7 +133,7 @@ func TestImport_TakeoutKeepsDatesFavouritesAndAlbums(t *testing.T) {
 	}
 }
 
-// flakyStore refuses one file while later ones arrive, and then all.
+// flakyStore fails one write while later ones still succeed, and then fails all writes.
 type flakyStore struct {
 	*SpaceStore
 	writesLeft atomic.Int64

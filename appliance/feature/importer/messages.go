@@ -12,7 +12,8 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// TranslateCount says a text that has a {count}, with its thousands apart.
+// TranslateCount translates a message that has a {count} placeholder, and formats n with thousands
+// separators.
 func TranslateCount(tr *i18n.Translator, key string, n int, pairs ...any) string {
 	digits := strconv.Itoa(n)
 	for at := len(digits) - 3; at > 0; at -= 3 {
@@ -21,7 +22,8 @@ func TranslateCount(tr *i18n.Translator, key string, n int, pairs ...any) string
 	return tr.Translate(key, append([]any{"n", n, "count", digits}, pairs...)...)
 }
 
-// ContentsMessage says what a source has: "12,400 photos and 310 films, 2009 to 2026, 184 GB."
+// ContentsMessage describes the contents of the source, for example "12,400 photos and 310 films,
+// 2009 to 2026, 184 GB."
 func (t Stats) ContentsMessage(tr *i18n.Translator) string {
 	var what []string
 	if t.Photos > 0 {
@@ -47,6 +49,7 @@ type countMessage struct {
 	n   int
 }
 
+// translateCounts translates the messages whose count is greater than zero.
 func translateCounts(tr *i18n.Translator, all ...countMessage) (lines []string) {
 	for _, c := range all {
 		if c.n > 0 {
@@ -56,7 +59,7 @@ func translateCounts(tr *i18n.Translator, all ...countMessage) (lines []string) 
 	return lines
 }
 
-// PreviewMessages says what else somebody should know who is asked whether to bring them in.
+// PreviewMessages returns the additional messages for a user who is asked to confirm the import.
 func (t Stats) PreviewMessages(tr *i18n.Translator) []string {
 	lines := append(t.incompleteExportMessages(tr), translateCounts(tr, countMessage{"bring.here", t.Existing + t.Imported}, countMessage{"bring.gains", t.MetadataPending}, countMessage{"bring.twice", t.Duplicates},
 		countMessage{"bring.unread", t.Unreadable}, countMessage{"bring.undated", t.Undated}, countMessage{"bring.left", t.Skipped})...)
@@ -69,14 +72,15 @@ func (t Stats) PreviewMessages(tr *i18n.Translator) []string {
 	return lines
 }
 
-// ResultMessages says what became of all.
+// ResultMessages returns the messages that describe the outcome of the import.
 func (t Stats) ResultMessages(tr *i18n.Translator) []string {
 	return append(t.incompleteExportMessages(tr), translateCounts(tr, countMessage{"bring.came", t.Imported}, countMessage{"bring.were-here", t.Existing}, countMessage{"bring.gained", t.MetadataUpdated},
 		countMessage{"bring.twice", t.Duplicates}, countMessage{"bring.waits", t.Pending}, countMessage{"bring.unread", t.Unreadable}, countMessage{"bring.undated", t.Undated},
 		countMessage{"bring.described", t.WithAlbumOrCaption}, countMessage{"bring.left", t.Skipped})...)
 }
 
-// incompleteExportMessages says what is missing of an export, and what to do.
+// incompleteExportMessages returns messages that describe what is missing from an export and what
+// the user can do.
 func (t Stats) incompleteExportMessages(tr *i18n.Translator) (lines []string) {
 	if t.MissingParts > 0 {
 		lines = append(lines, tr.Translate("bring.missing", "n", t.MissingParts, "parts", t.MissingPartNumbers))
@@ -91,12 +95,13 @@ func (t Stats) incompleteExportMessages(tr *i18n.Translator) (lines []string) {
 	return nil
 }
 
-// ProgressMessage says how much has come.
+// ProgressMessage describes how much has been imported so far.
 func (t Stats) ProgressMessage(tr *i18n.Translator) string {
 	return TranslateCount(tr, "bring.far", t.Imported, "all", TranslateCount(tr, "bring.count", t.Imported+t.Pending), "done", tr.FormatBytes(t.ImportedBytes), "bytes", tr.FormatBytes(t.ImportedBytes+t.PendingBytes))
 }
 
-// EstimateRemaining is how long it will still take, when it took so long since an earlier tally; false while that cannot be told.
+// EstimateRemaining estimates the remaining time from the progress made since an earlier snapshot,
+// which was taken elapsed ago. It returns false if no estimate is possible yet.
 func (t Stats) EstimateRemaining(earlier Stats, elapsed time.Duration) (time.Duration, bool) {
 	moved := t.ImportedBytes - earlier.ImportedBytes
 	if moved <= 0 || elapsed < 10*time.Second {
@@ -105,16 +110,18 @@ func (t Stats) EstimateRemaining(earlier Stats, elapsed time.Duration) (time.Dur
 	return time.Duration(min(float64(elapsed)*float64(t.PendingBytes)/float64(moved), float64(1000*24*time.Hour))), true
 }
 
-// IsReplicated reports whether a second house has all of a space, by a report.
+// IsReplicated reports whether, according to a status report, a second house has a complete copy of
+// the space.
 func IsReplicated(r status.Report, space string) bool {
 	sp, ok := r.SpaceByName(space)
 	return ok && sp.Known && len(sp.Houses) >= 2 && sp.UnreplicatedWrites == 0 && sp.InFlightWrites == 0 && !sp.Partitioned
 }
 
-// IsSingleHouse reports whether the circle has no second house, by a report.
+// IsSingleHouse reports whether, according to a status report, the circle has no second house.
 func IsSingleHouse(r status.Report) bool { return len(r.Houses) < 2 }
 
-// EraseAdvice says whether the source may be erased; safe says that a second house has all that came.
+// EraseAdvice tells the user whether the source can be erased. The argument replicated is true if a
+// second house has everything that was imported.
 func (t Stats) EraseAdvice(tr *i18n.Translator, replicated bool) string {
 	switch {
 	case t.Unreadable > 0 || t.HasWork() || t.IsExportIncomplete():
@@ -127,12 +134,13 @@ func (t Stats) EraseAdvice(tr *i18n.Translator, replicated bool) string {
 	return tr.Translate("bring.erase")
 }
 
-// Describe names it, and says why.
+// Describe returns the file's path and the translated reason.
 func (m SkippedFile) Describe(tr *i18n.Translator) string {
 	return collation.DisplayName(m.Path) + ": " + tr.Translate(m.ReasonKey)
 }
 
-// SaveReport writes what became of all beside the photos, and returns its path; title is what people call the source.
+// SaveReport writes a report on the outcome of the import next to the photos, and returns its path.
+// The title is the display name of the source.
 func (p *Plan) SaveReport(ctx context.Context, store Store, tr *i18n.Translator, title string) (string, error) {
 	head := tr.Translate("bring.report.name", "source", collation.DisplayName(title))
 	lines := append([]string{head, "", p.ContentsMessage(tr)}, p.ResultMessages(tr)...)
@@ -159,7 +167,8 @@ func describeSkipped(tr *i18n.Translator, all []SkippedFile) (lines []string) {
 	return lines
 }
 
-// reportLines tells of the first items that are meant where they lay, and where they are.
+// reportLines returns a line with the source path and the destination path for each matching item,
+// up to MaxListedFiles.
 func (p *Plan) reportLines(match func(*mediaItem) bool) (lines []string) {
 	for _, it := range p.items {
 		if match(it) && len(lines) < MaxListedFiles {
@@ -169,7 +178,7 @@ func (p *Plan) reportLines(match func(*mediaItem) bool) (lines []string) {
 	return lines
 }
 
-// FinishTimeMessage says when all will be here.
+// FinishTimeMessage describes when the import is expected to finish.
 func FinishTimeMessage(tr *i18n.Translator, now time.Time, remaining time.Duration) string {
 	end := now.Add(remaining)
 	switch {
@@ -183,7 +192,7 @@ func FinishTimeMessage(tr *i18n.Translator, now time.Time, remaining time.Durati
 	return tr.Translate("bring.ready.day", "day", tr.FormatDate(end))
 }
 
-// Describe says what was undone.
+// Describe returns the messages that describe what was undone.
 func (u UndoResult) Describe(tr *i18n.Translator) []string {
 	return append([]string{TranslateCount(tr, "bring.undone", u.Removed)}, translateCounts(tr, countMessage{"bring.undone.changed", u.Changed})...)
 }
@@ -192,7 +201,8 @@ var takeoutNamePattern = regexp.MustCompile(`^takeout-(\d{4})(\d\d)(\d\d)T\d{6}Z
 
 var partSuffixPattern = regexp.MustCompile(`(?i)((-\d+)?-\d{3}| (Part|Teil) \d+ (of|von) \d+)?( ?\(\d+\))?\.(zip|tgz)$`)
 
-// SourceTitle is what to call a source by the name of a folder or a zip: the parts of an export have the same.
+// SourceTitle derives the display name of a source from the name of a folder or zip file. All parts
+// of an export get the same title.
 func SourceTitle(name string) string {
 	name = strings.ToValidUTF8(name, "")
 	if loc := partSuffixPattern.FindStringSubmatchIndex(name); loc != nil && loc[2] > 0 {

@@ -24,7 +24,7 @@ func existingFileFromInfo(i space.Info) ExistingFile {
 	return h
 }
 
-// missingProps returns the properties that a tells of and h has not.
+// missingProps returns the properties that a specifies and the existing file lacks.
 func (h ExistingFile) missingProps(a IncomingFile) map[string][]byte {
 	props := map[string][]byte{}
 	if !a.TakenAt.IsZero() && !h.HasDate {
@@ -43,12 +43,13 @@ func (h ExistingFile) missingProps(a IncomingFile) map[string][]byte {
 		}
 	}
 	if len(albums) > len(h.Albums) {
-		props[AlbumsProp], _ = json.Marshal(albums) // texts always can be
+		props[AlbumsProp], _ = json.Marshal(albums) // encoding strings never fails
 	}
 	return props
 }
 
-// metadataUpdate is what an item that is here may get: a date only if it has none of its own.
+// metadataUpdate returns the metadata that may be added to the existing copy of an item. It
+// includes a date only if the file has none of its own.
 func (it *mediaItem) metadataUpdate() IncomingFile {
 	a := it.sidecarMetadata()
 	if it.hasOwnDate {
@@ -68,8 +69,9 @@ func (c *copier) updateMetadata(ctx context.Context, it *mediaItem) error {
 	return nil
 }
 
-// AddMissingMetadata gives the file at a.Path what it lacks of date, star, albums and caption, and no mark of
-// an import. One that is gone, or has another size, is passed over.
+// AddMissingMetadata adds the date, favourite mark, albums and caption that the file at a.Path
+// lacks. It does not mark the file as imported. It skips a file that no longer exists or has a
+// different size.
 func (f *SpaceStore) AddMissingMetadata(ctx context.Context, a IncomingFile) error {
 	i, err := f.fs.Stat(ctx, a.Path)
 	if props := existingFileFromInfo(i).missingProps(a); err == nil && !i.IsDir && i.Size == a.Size && len(props) > 0 {

@@ -20,40 +20,42 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// Plan is what Look found, and what is left to do. It is for one caller at a time.
+// Plan holds the result of [Scan] and the work that remains. It is not safe for concurrent use.
 type Plan struct {
 	Stats
-	// Unread and Left name the first MaxListedFiles of what the Tally counts.
+	// UnreadableFiles and SkippedFiles list the files that are counted in Unreadable and Skipped,
+	// up to MaxListedFiles each.
 	UnreadableFiles, SkippedFiles []SkippedFile
-	// ContentID follows from the names and sizes of the photos in the source.
+	// ContentID is derived from the names and sizes of the photos in the source.
 	ContentID ID
-	// ZipPaths are those in the source that have photos, and the parts of a Takeout that have their notes.
+	// ZipPaths lists the zip files of the source that contain photos, and the parts of a Takeout
+	// that contain their sidecars.
 	ZipPaths []string
 
-	items         []*mediaItem // the newest first
-	requiredBytes int64        // the size of the file for which there was no room
+	items         []*mediaItem // newest first
+	requiredBytes int64        // size of the file for which there was no free space
 }
 
-// MaxListedFiles bounds each list of names.
+// MaxListedFiles limits the length of each list of file names.
 const MaxListedFiles = 10_000
 
-// mediaItem is one photo or film of the source.
+// mediaItem is one photo or video of the source.
 type mediaItem struct {
 	sourcefs.File
-	destName          string // that it is to have
+	destName          string // file name at the destination
 	isVideo           bool
-	takenAt           time.Time // the clock on the wall, as UTC; zero: not known
-	isDateExternal    bool      // neither bytes nor name tell when
-	hasOwnDate        bool      // they tell a date, if not the one that counts
-	isDateBeyondLimit bool      // its date may stand further in than was looked
+	takenAt           time.Time // local wall-clock time expressed as UTC; zero if unknown
+	isDateExternal    bool      // takenAt comes from neither the content nor the name
+	hasOwnDate        bool      // the content or name has a date, even if it is overridden
+	isDateBeyondLimit bool      // the date may lie beyond the bytes that were read
 	metadata          sidecar.Metadata
 
-	fingerprint   manifest.Fingerprint // zero where its size is enough to tell it from all others
-	companions    []*mediaItem         // of its moment, itself among them; nil when it is alone
-	destPath      string               // where it is, or is to be
+	fingerprint   manifest.Fingerprint // zero if no other file has the same size
+	companions    []*mediaItem         // files of the same shot, including this one; nil if alone
+	destPath      string               // current or planned path in the store
 	state         itemState
-	existing      *ExistingFile // what is known of it where it is here
-	needsMetadata bool          // it is here, and lacks something that its note has
+	existing      *ExistingFile // the matching file in the store, if there is one
+	needsMetadata bool          // the existing file lacks metadata that the sidecar has
 }
 
 type itemState uint8
@@ -65,11 +67,12 @@ const (
 	stateDropped
 )
 
-// maxDateSearchBytes is how much of a packed file is unpacked for its date, unless no note has one.
+// maxDateSearchBytes limits how much of a compressed file is decompressed to find its date. The
+// limit is lifted if no sidecar has a date for the file.
 const maxDateSearchBytes = 16 << 20
 
-// Scan goes through a source and says what would happen. It fails only if the Store does, the
-// source is gone, or with ErrTooManyPhotos: what cannot be read is named in the plan.
+// Scan examines a source and returns the plan for importing it. It fails only if the Store fails,
+// if the source is gone, or with [ErrTooManyPhotos]. Unreadable files are recorded in the plan.
 func Scan(ctx context.Context, cfg Config) (*Plan, error) {
 	cfg.applyDefaults()
 	l := &scanner{Config: cfg, Plan: &Plan{}}
@@ -86,6 +89,7 @@ func Scan(ctx context.Context, cfg Config) (*Plan, error) {
 	return l.Plan, nil
 }
 
+// scanner holds the state of one call to [Scan].
 type scanner struct {
 	Config
 	*Plan
@@ -108,11 +112,12 @@ func (l *scanner) walkSource(ctx context.Context) error {
 }
 
 func (l *scanner) onSkipped(name string, reason error) error {
-	l.exportParts.observeFile(name) // a damaged part is not a missing one
+	l.exportParts.observeFile(name) // a corrupt part does not count as missing
 	return l.recordSkipped(l.Config, name, reason)
 }
 
-// scanFile looks into a file as far as its name makes that worth it.
+// scanFile examines one file. It opens the file only if the name suggests a photo, a video or a
+// sidecar, or is inconclusive.
 func (l *scanner) scanFile(f sourcefs.File, open func() (*sourcefs.Reader, error)) error {
 	l.Scanned++
 	l.OnProgress(l.Stats)
@@ -175,7 +180,7 @@ func (l *scanner) scanMedia(f sourcefs.File, r *sourcefs.Reader, class filetype.
 	return nil
 }
 
-// readDate asks the bytes and the name.
+// readDate sets the item's date from its content and its name.
 func (l *scanner) readDate(it *mediaItem, r *sourcefs.Reader) error {
 	facts := photometa.ReadMetadata(it.destName, r, it.Size)
 	if it.takenAt = facts.TakenAt; facts.IsUTC {
@@ -187,7 +192,8 @@ func (l *scanner) readDate(it *mediaItem, r *sourcefs.Reader) error {
 	return r.Err()
 }
 
-// classifyByName goes by the name; it is not sure where the name has no ending that tells.
+// classifyByName classifies a file by its name. The result sure is false if the name has no
+// meaningful extension.
 func classifyByName(name string) (class filetype.Category, sure bool) {
 	ext := strings.ToLower(path.Ext(name))
 	switch ext {
@@ -205,7 +211,7 @@ func classifyByName(name string) (class filetype.Category, sure bool) {
 	return filetype.Other, known || len(ext) > 1 && len(ext) <= 5 && !strings.ContainsAny(ext[1:2], "0123456789 ")
 }
 
-// applySidecars gives each item what the export says of it.
+// applySidecars attaches the export's metadata to each item.
 func (l *scanner) applySidecars(ctx context.Context) error {
 	for _, it := range l.items {
 		it.metadata = l.sidecars.Lookup(it.Path)
@@ -224,7 +230,7 @@ func (l *scanner) applySidecars(ctx context.Context) error {
 		it.hasOwnDate = !it.takenAt.IsZero()
 		it.applySidecarDate(l.Zone)
 	}
-	if l.Unreadable == 0 { // else their photos may be among those
+	if l.Unreadable == 0 { // otherwise the photos may be among the unreadable files
 		l.OrphanSidecars = l.sidecars.CountUnmatched()
 	}
 	l.sidecars = sidecar.Index{}
@@ -232,7 +238,8 @@ func (l *scanner) applySidecars(ctx context.Context) error {
 	return nil
 }
 
-// dropOnError takes an item out of the plan if there is a reason.
+// dropOnError removes an item from the plan and records the reason. It does nothing if reason is
+// nil.
 func (l *scanner) dropOnError(it *mediaItem, reason error) error {
 	if reason == nil {
 		return nil
@@ -245,11 +252,11 @@ func (l *scanner) removeDropped() {
 	l.items = slices.DeleteFunc(l.items, func(it *mediaItem) bool { return it.state == stateDropped })
 }
 
-// maxZoneDifference is more than the clocks of two places differ by.
+// maxZoneDifference exceeds the difference between any two time zones.
 const maxZoneDifference = 27 * time.Hour
 
-// applySidecarDate takes the note's date where the photo has none, or somebody has set another. Else the
-// photo's own is better: it knows the clock on the wall.
+// applySidecarDate uses the sidecar's date if the photo has none of its own or if a user has set a
+// different one. Otherwise the photo's own date is better, because it is the local wall-clock time.
 func (it *mediaItem) applySidecarDate(zone *time.Location) {
 	if it.metadata.TakenAt.IsZero() {
 		return
@@ -260,7 +267,7 @@ func (it *mediaItem) applySidecarDate(zone *time.Location) {
 	}
 }
 
-// withReader opens an item for fn.
+// withReader opens an item, calls fn with its reader, and closes it.
 func (c Config) withReader(it *mediaItem, fn func(*sourcefs.Reader) error) error {
 	r, err := sourcefs.Open(c.Source, it.File)
 	if err != nil {
@@ -270,7 +277,7 @@ func (c Config) withReader(it *mediaItem, fn func(*sourcefs.Reader) error) error
 	return fn(r)
 }
 
-// computeStats fills the tally.
+// computeStats fills in the plan's counters from its items.
 func (p *Plan) computeStats() {
 	for _, it := range p.items {
 		if p.TotalBytes += it.Size; it.isVideo {
@@ -312,7 +319,7 @@ func (it *mediaItem) isUndated() bool {
 	return it.takenAt.IsZero() && (it.existing == nil || !it.existing.HasDate)
 }
 
-// computeShortfall finds out how much room is lacking.
+// computeShortfall sets ShortfallBytes to the free space that is lacking for the pending items.
 func (p *Plan) computeShortfall(ctx context.Context, cfg Config) error {
 	freeBytes, err := cfg.Store.FreeSpace(ctx)
 	if err != nil {
@@ -328,5 +335,5 @@ func (p *Plan) computeShortfall(ctx context.Context, cfg Config) error {
 	return nil
 }
 
-// isContentStored reports whether the store has the bytes of an item as those of another file.
+// isContentStored reports whether the store already has the item's content as that of another file.
 func (c Config) isContentStored(it *mediaItem) bool { return c.SourceIsStore && it.ZipPath() == "" }

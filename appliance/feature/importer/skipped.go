@@ -9,7 +9,8 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// recordSkipped notes what is not brought in. It returns an error where that is not the file's fault.
+// recordSkipped records a file that is not imported. It returns an error if the cause is not the
+// file itself, but cancellation or the loss of the source.
 func (p *Plan) recordSkipped(cfg Config, name string, cause error) error {
 	if errors.Is(cause, context.Canceled) {
 		return cause
@@ -27,7 +28,8 @@ func (p *Plan) recordSkipped(cfg Config, name string, cause error) error {
 	return nil
 }
 
-// skipReason returns the key of the words for an error, and whether the file is left on purpose.
+// skipReason returns the message key for an error, and whether the file was skipped on purpose
+// rather than unreadable.
 func skipReason(err error) (key string, intentional bool) {
 	for _, r := range []struct {
 		err         error

@@ -9,7 +9,8 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// NewSpaceSource returns a space as a source, for as long as ctx lasts. Its names are paths of the space.
+// NewSpaceSource returns a source that reads from a space. The source is valid until ctx is done.
+// Its file names are paths in the space.
 func NewSpaceSource(ctx context.Context, files *space.FS) sourcefs.Source {
 	return spaceSource{
 		list: func(p string) ([]space.Info, error) { return files.List(ctx, p) },
@@ -18,6 +19,7 @@ func NewSpaceSource(ctx context.Context, files *space.FS) sourcefs.Source {
 	}
 }
 
+// spaceSource adapts a space to [sourcefs.Source].
 type spaceSource struct {
 	list func(string) ([]space.Info, error)
 	stat func(string) (space.Info, error)
@@ -54,6 +56,7 @@ func (f spaceSourceDir) Stat() (fs.FileInfo, error) { return spaceFileInfo{f.inf
 func (spaceSourceDir) Read([]byte) (int, error)     { return 0, space.ErrIsDirectory }
 func (spaceSourceDir) Close() error                 { return nil }
 
+// spaceFileInfo adapts [space.Info] to fs.FileInfo.
 type spaceFileInfo struct{ info space.Info }
 
 func (o spaceFileInfo) Name() string       { return o.info.Name }

@@ -15,28 +15,30 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// maxHeadroomBytes is the room that an import leaves for everyday life, in bytes; on a small disk a tenth.
+// maxHeadroomBytes is the free space that an import leaves for everyday use. On a small disk it
+// leaves a tenth of the disk instead.
 const maxHeadroomBytes = 5e9
 
-// The property by which phones mark a favourite, as package dav keeps it.
+// The property and the value with which phones mark a favourite, in the form in which package dav
+// stores them.
 const favouriteProp, favouriteValue = "{http://owncloud.org/ns}favorite", "\n1"
 
-// SpaceStore is a space as a Store. It is safe for concurrent use.
+// SpaceStore implements [Store] on top of a space. It is safe for concurrent use.
 type SpaceStore struct {
 	fs *space.FS
 
-	mkdirMu sync.Mutex // held while one is made: a house that is apart would make it twice
+	mkdirMu sync.Mutex // serializes mkdir, which a partitioned house would do twice
 
-	mu            sync.Mutex // guards arriving
-	reservedBytes int64      // bytes
+	mu            sync.Mutex // guards reservedBytes
+	reservedBytes int64      // total size of the files being written
 }
 
 var _ Store = (*SpaceStore)(nil)
 
-// NewSpaceStore returns a space as a Store.
+// NewSpaceStore returns a Store that imports into a space.
 func NewSpaceStore(fs *space.FS) *SpaceStore { return &SpaceStore{fs: fs} }
 
-// WalkExisting shows all photos and films.
+// WalkExisting calls each for every photo and video in the space.
 func (f *SpaceStore) WalkExisting(ctx context.Context, each func(ExistingFile)) error {
 	return f.walkFiles(ctx, "/", func(i space.Info) {
 		id, _ := parseImportMarker(i)
@@ -46,11 +48,11 @@ func (f *SpaceStore) WalkExisting(ctx context.Context, each func(ExistingFile)) 
 	})
 }
 
-// walkFiles shows all files below a folder.
+// walkFiles calls each for every file below a folder.
 func (f *SpaceStore) walkFiles(ctx context.Context, dir string, each func(space.Info)) error {
 	list, err := f.fs.List(ctx, dir)
 	if errors.Is(err, space.ErrNotFound) {
-		return nil // removed meanwhile
+		return nil // the folder was deleted during the walk
 	}
 	for _, i := range list {
 		if !i.IsDir {
@@ -62,6 +64,8 @@ func (f *SpaceStore) walkFiles(ctx context.Context, dir string, each func(space.
 	return err
 }
 
+// parseImportMarker returns the import ID and the checksum from a file's ImportMarkerProp. Both are
+// empty if the file was not imported.
 func parseImportMarker(i space.Info) (id ID, sum string) {
 	first, sum, _ := strings.Cut(string(i.Props[ImportMarkerProp]), " ")
 	return ID(first), sum
@@ -69,7 +73,7 @@ func parseImportMarker(i space.Info) (id ID, sum string) {
 
 func shortChecksum(p manifest.Fingerprint) string { return hex.EncodeToString(p.Sum[:8]) }
 
-// Fingerprint stands for the bytes of a file; it is zero when there is none.
+// Fingerprint returns the fingerprint of a file's content, or zero if there is no such file.
 func (f *SpaceStore) Fingerprint(ctx context.Context, path string) (manifest.Fingerprint, error) {
 	p, err := f.fs.Fingerprint(ctx, path)
 	if errors.Is(err, space.ErrNotFound) || errors.Is(err, space.ErrIsDirectory) {
@@ -78,7 +82,7 @@ func (f *SpaceStore) Fingerprint(ctx context.Context, path string) (manifest.Fin
 	return p, err
 }
 
-// FreeSpace is how many bytes may be brought.
+// FreeSpace returns the number of bytes that may still be imported.
 func (f *SpaceStore) FreeSpace(ctx context.Context) (int64, error) {
 	u, err := f.fs.Usage(ctx)
 	if err != nil || !u.Known {
@@ -87,7 +91,8 @@ func (f *SpaceStore) FreeSpace(ctx context.Context) (int64, error) {
 	return max(0, u.Available-min(maxHeadroomBytes, (u.Available+u.Used)/10)), nil
 }
 
-// reserveSpace counts a file as arriving until done is called; space.ErrFull when it does not fit beside the others.
+// reserveSpace reserves free space for a file until done is called. It returns [space.ErrFull] if
+// the file does not fit in addition to the other reservations.
 func (f *SpaceStore) reserveSpace(ctx context.Context, size int64) (done func(), err error) {
 	freeBytes, err := f.FreeSpace(ctx)
 	if err != nil {
@@ -106,7 +111,8 @@ func (f *SpaceStore) reserveSpace(ctx context.Context, size int64) (done func(),
 	}, nil
 }
 
-// Put stores a file with all its properties in one write. If its name was taken meanwhile, it is numbered.
+// Put stores a file and all of its properties in a single write. If the name has been taken in the
+// meantime, Put adds a number to it.
 func (f *SpaceStore) Put(ctx context.Context, a IncomingFile, content io.Reader) error {
 	p, err := space.Clean(a.Path)
 	if err != nil {
@@ -131,7 +137,8 @@ func (f *SpaceStore) Put(ctx context.Context, a IncomingFile, content io.Reader)
 	return f.createWithFreeName(ctx, p, c, space.PutOptions{ModTime: a.ModTime, Props: a.fileProps(c)})
 }
 
-// createWithFreeName gives kept bytes a path, or the first that is free beside it, unless they have one of those.
+// createWithFreeName creates a file with already staged content at path p, or at the first free
+// numbered variant of p. It does nothing if one of those paths already has the same content.
 func (f *SpaceStore) createWithFreeName(ctx context.Context, p string, c manifest.Content, opt space.PutOptions) error {
 	dir, name := space.Split(p)
 	dir, err := f.ensureFolder(ctx, dir)
@@ -170,13 +177,13 @@ func (a IncomingFile) fileProps(c manifest.Content) map[string][]byte {
 	return props
 }
 
-// PastImport is one that has a report.
+// PastImport is an earlier import, identified by its report file.
 type PastImport struct {
 	ID         ID
 	ReportFile space.Info
 }
 
-// ListImports returns those whose reports lie in Top.
+// ListImports returns the imports whose reports are in PhotosDir.
 func (f *SpaceStore) ListImports(ctx context.Context) (all []PastImport, _ error) {
 	top, err := f.fs.List(ctx, "/")
 	for _, dir := range top {
@@ -194,7 +201,8 @@ func (f *SpaceStore) ListImports(ctx context.Context) (all []PastImport, _ error
 	return nil, err
 }
 
-// WriteReport keeps the report of an import, in the place of an earlier one, and returns its path.
+// WriteReport stores the report of an import, replacing an earlier report of the same import, and
+// returns its path.
 func (f *SpaceStore) WriteReport(ctx context.Context, id ID, name, text string) (string, error) {
 	dir, err := f.ensureFolder(ctx, PhotosDir)
 	if err != nil {

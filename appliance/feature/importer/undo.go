@@ -12,17 +12,19 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// UndoResult says what became of the files of an import.
+// UndoResult reports what happened to the files of an import when it was undone.
 type UndoResult struct {
-	// Removed can come back like all that is removed.
+	// Removed counts the deleted files. They can be restored from the trash like any other.
 	Removed int `json:"removed"`
-	// Changed have other bytes by now, and stay.
+	// Changed counts the files whose content has changed since the import. They are kept.
 	Changed int `json:"changed"`
 }
 
-// Undo removes what came with an import, wherever it was moved, then its report, and the folders
-// of months and years that are empty by that. What was here before stays, and so do copies
-// that were made since. It may be begun again. tell hears of each file, and may be nil.
+// Undo deletes the files that an import created, even if they have been moved. It then deletes the
+// month and year folders that have become empty, and the import's report. Files that existed before
+// the import are kept, and so are copies made after it.
+//
+// Undo can be restarted. It calls onProgress, which may be nil, after each file.
 func (f *SpaceStore) Undo(ctx context.Context, id ID, onProgress func(UndoResult)) (done UndoResult, _ error) {
 	files, changed, err := f.findImportedFiles(ctx, id)
 	if err != nil {
@@ -52,8 +54,9 @@ func (f *SpaceStore) Undo(ctx context.Context, id ID, onProgress func(UndoResult
 	return done, f.cleanUpAfterUndo(ctx, id, files)
 }
 
-// findImportedFiles returns the files that have the mark of an import and the bytes that it names. A copy
-// has both, too: the oldest is the one that came.
+// findImportedFiles returns the files that carry the import's marker and still have the content
+// that the marker names. A copy of an imported file has both too, so only the oldest such file
+// counts as imported.
 func (f *SpaceStore) findImportedFiles(ctx context.Context, id ID) (files []space.Info, changed int, _ error) {
 	oldest := map[string]space.Info{}
 	err := f.walkFiles(ctx, "/", func(i space.Info) {
@@ -80,7 +83,7 @@ func (f *SpaceStore) findImportedFiles(ctx context.Context, id ID) (files []spac
 	return files, changed, nil
 }
 
-// removeIfUnchanged removes a file or folder if it is as it was.
+// removeIfUnchanged deletes a file or folder if it has not changed since i was read.
 func (f *SpaceStore) removeIfUnchanged(ctx context.Context, i space.Info) (deleted bool, _ error) {
 	var opt space.WriteOptions
 	if tag := i.ETag(); tag != "" {
@@ -93,6 +96,8 @@ func (f *SpaceStore) removeIfUnchanged(ctx context.Context, i space.Info) (delet
 	return err == nil, err
 }
 
+// cleanUpAfterUndo deletes the month and year folders that the undo has emptied, and then the
+// import's report.
 func (f *SpaceStore) cleanUpAfterUndo(ctx context.Context, id ID, removed []space.Info) error {
 	folders := map[string]bool{}
 	for _, i := range removed {

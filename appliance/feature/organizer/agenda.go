@@ -13,36 +13,41 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// The most times in an agenda, of one event and of all.
+// Limits on the number of occurrences in an agenda, per event and in total.
 const (
 	maxOccurrencesPerEvent = 500
 	maxAgendaOccurrences   = 10_000
 )
 
-// Occurrence is one time at which an event takes place.
+// Occurrence is a single instance of an event.
 type Occurrence struct {
-	// Title may be empty. Notes are plain text with line ends; they end with "…" after 4,000 bytes.
+	// Title may be empty. Notes is plain text with line breaks. After 4,000 bytes it is truncated
+	// and ends with "…".
 	Title, Location, Notes string
-	// Start and End are in the zone that was asked for, and may lie outside of the span. End is the first moment
-	// behind the event: for one of whole days the midnight after its last day, for one without a length its Start.
+	// Start and End are in the requested time zone and may lie outside the requested range. End is
+	// exclusive. For an all-day event it is the midnight after the last day, and for an event
+	// without a duration it equals Start.
 	Start, End time.Time
 	AllDay     bool
-	// CalendarTitle is the title of its calendar, Colour that calendar's "#RRGGBB".
+	// CalendarTitle is the title of the event's calendar. Colour is that calendar's colour, as
+	// "#RRGGBB".
 	CalendarTitle, Colour string
-	// Path is that of its file.
+	// Path is the path of the event's file.
 	Path string
 }
 
-// Agenda is what takes place in a span of time.
+// Agenda lists the events in a time range.
 type Agenda struct {
-	// Occurrences are in the order of their starts, whole days first. One that lasts several days is there once.
+	// Occurrences are sorted by start time, with all-day events first. An occurrence that lasts
+	// several days appears once.
 	Occurrences []Occurrence
-	// Incomplete says that some may be missing: they are too many, or their bytes are at no box in reach.
+	// Incomplete is true if occurrences may be missing, because there are too many or because no
+	// reachable box has the content of an event.
 	Incomplete bool
 }
 
-// Agenda returns the events of all calendars that touch the span from one moment up to another, as they are
-// seen in loc. To-dos and what is cancelled are not among them.
+// Agenda returns the events of all calendars that overlap the range [from, to), as seen in the time
+// zone loc. It omits to-dos and cancelled events.
 func (o *Organizer) Agenda(ctx context.Context, files *space.FS, from, to time.Time, loc *time.Location) (Agenda, error) {
 	var a Agenda
 	var work ical.ExpansionBudget
@@ -66,7 +71,7 @@ func (o *Organizer) Agenda(ctx context.Context, files *space.FS, from, to time.T
 	return a, err
 }
 
-// forEachItem calls fn with the items of all collections of a kind.
+// forEachItem calls fn for each item of every collection of the given kind.
 func (o *Organizer) forEachItem(ctx context.Context, files *space.FS, kind CollectionKind, fn func(Collection, Item)) error {
 	all, err := o.Collections(ctx, files, kind)
 	if err != nil {
@@ -87,17 +92,17 @@ func (o *Organizer) forEachItem(ctx context.Context, files *space.FS, kind Colle
 	return nil
 }
 
-// Contact is a card of an address book. Its slices are shared, and must not be changed.
+// Contact is a vCard in an address book. Its slices are shared and must not be modified.
 type Contact struct {
 	vcard.Card
-	// AddressBookTitle is the title of its address book.
+	// AddressBookTitle is the title of the contact's address book.
 	AddressBookTitle string
-	// Path is that of its file.
+	// Path is the path of the contact's file.
 	Path string
 }
 
-// Contacts returns the cards of all address books in the order of their names; groups are not among them.
-// partial says that the bytes of some are at no box in reach.
+// Contacts returns the contacts of all address books, sorted by name. It omits groups. The result
+// partial is true if no reachable box has the content of some contacts.
 func (o *Organizer) Contacts(ctx context.Context, files *space.FS) (all []Contact, partial bool, err error) {
 	err = o.forEachItem(ctx, files, KindAddressBook, func(c Collection, it Item) {
 		if partial = partial || it.summary == nil; it.summary != nil && !it.summary.card.IsGroup {

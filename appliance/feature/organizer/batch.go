@@ -20,33 +20,36 @@ import (
 	"redhen/appliance/files/budget"
 )
 
-// A large export is never in memory as a whole. A first pass finds where its entries begin and
-// which of them share a UID. A second pass parses about batchSize bytes of them at a time.
+// A large export is never held in memory in full. A first pass finds where its entries begin and
+// which of them share a UID. A second pass parses them in batches of about batchSize bytes.
 
 const (
 	batchSize         = 1 << 20
-	maxBatchLines     = 400_000 // more than batchSize bytes can have
-	maxEntriesPerFile = 200_000 // of one file
+	maxBatchLines     = 400_000 // more lines than fit into batchSize bytes
+	maxEntriesPerFile = 200_000 // per file
 	maxSampleBytes    = 32 << 10
 )
 
-// byteRange is a part of a file that begins with the BEGIN line of an entry, a time zone or a calendar.
+// byteRange is a range of a file that starts at the BEGIN line of an entry, a time zone or a
+// calendar.
 type byteRange struct{ offset, size int64 }
 
 // exportIndex is the result of the first pass.
 type exportIndex struct {
 	file         *spoolFile
-	header       []contentline.Property            // of the first calendar
-	zones        map[string]*contentline.Component // by TZID
+	header       []contentline.Property            // properties of the first calendar
+	zones        map[string]*contentline.Component // keyed by TZID
 	groups       [][]byteRange                     // the entries of each UID
-	groupByUID   map[string]int                    // by a hash of the UID
-	unterminated bool                              // the last calendar has no END
-	// charsetSample has lines that are not UTF-8, from all over the file, so that each batch is decoded alike.
+	groupByUID   map[string]int                    // index into groups, keyed by a hash of the UID
+	unterminated bool                              // the last calendar has no END line
+	// charsetSample holds lines from throughout the file that are not valid UTF-8. It is prepended
+	// to every batch, so that all batches are decoded with the same charset.
 	charsetSample []byte
-	sharedBytes   int64 // bytes of header and zones
+	sharedBytes   int64 // total size of the time zones, which every batch includes
 }
 
-// readBatches yields the contents of a file that is no zip. An error ends it.
+// readBatches yields the contents of a file that is not a zip archive, one batch at a time. The
+// sequence ends after an error.
 func (o *Organizer) readBatches(ctx context.Context, file *spoolFile) iter.Seq2[exportBatch, error] {
 	return func(yield func(exportBatch, error) bool) {
 		if file.size <= batchSize {
@@ -77,7 +80,7 @@ func (o *Organizer) readBatches(ctx context.Context, file *spoolFile) iter.Seq2[
 	}
 }
 
-// transcodeUTF16 returns a UTF-16 file as UTF-8, and any other as it is.
+// transcodeUTF16 converts a UTF-16 file to UTF-8. It returns any other file unchanged.
 func (o *Organizer) transcodeUTF16(file *spoolFile) (*spoolFile, error) {
 	head := file.firstBytes()
 	zero := bytes.IndexByte(head[:16], 0)
@@ -88,7 +91,7 @@ func (o *Organizer) transcodeUTF16(file *spoolFile) (*spoolFile, error) {
 	return o.spoolToDisk(unicode.UTF16(order, unicode.UseBOM).NewDecoder().Reader(io.NewSectionReader(file, 0, file.size)))
 }
 
-// appendRanges appends spans to a text, each on lines of its own.
+// appendRanges appends the given ranges of the file to text, separated by newlines.
 func (s *spoolFile) appendRanges(ctx context.Context, text []byte, ranges ...byteRange) ([]byte, error) {
 	size := int64(len(text)) + totalSize(ranges)
 	if err := budget.Reserve(ctx, budget.EstimateParseMemory(size)); err != nil {
@@ -115,7 +118,7 @@ func totalSize(ranges []byteRange) (size int64) {
 	return size
 }
 
-// build is the first pass.
+// build performs the first pass.
 func (x *exportIndex) build(ctx context.Context) error {
 	lines := bufio.NewScanner(io.NewSectionReader(x.file, 0, x.file.size))
 	lines.Split(splitLines)
@@ -133,7 +136,7 @@ func (x *exportIndex) build(ctx context.Context) error {
 			begin = at
 		}
 		if len(line) > 0 {
-			agent = bytes.EqualFold(line, []byte("AGENT:")) // a card inside a card follows (vCard 2.1)
+			agent = bytes.EqualFold(line, []byte("AGENT:")) // a nested card follows (vCard 2.1)
 			x.unterminated = bytes.EqualFold(line, []byte("BEGIN:VCALENDAR")) || x.unterminated && !bytes.EqualFold(line, []byte("END:VCALENDAR"))
 		}
 		if len(x.charsetSample) < maxSampleBytes && len(line) < 1000 && !utf8.Valid(line) {
@@ -150,8 +153,8 @@ func (x *exportIndex) build(ctx context.Context) error {
 	return nil
 }
 
-// splitLines yields lines with their ends, and long ones in pieces. Where two files were joined
-// without a line end, it cuts between them.
+// splitLines is a bufio.SplitFunc that yields lines with their line endings, and long lines in
+// pieces. It also splits where two files were concatenated without a line ending.
 func splitLines(data []byte, atEOF bool) (advance int, line []byte, _ error) {
 	end := bytes.IndexAny(data, "\r\n") + 1
 	if end == 0 && !atEOF && len(data) < 4<<10 || len(data) == 0 {
@@ -174,17 +177,17 @@ func isComponentBegin(line []byte) bool {
 	return slices.Contains([]string{"VCALENDAR", "VTIMEZONE", "VEVENT", "VTODO", "VJOURNAL", "VCARD"}, name)
 }
 
-// indexRange notes the span from begin to end; a negative begin means none.
+// indexRange indexes the range from begin to end. It does nothing if begin is negative.
 func (x *exportIndex) indexRange(ctx context.Context, begin, end int64) error {
 	if begin < 0 {
 		return nil
 	}
 	sp := byteRange{begin, end - begin}
-	text, err := x.file.appendRanges(ctx, nil, byteRange{sp.offset, min(sp.size, batchSize)}) // UIDs come before attachments
+	text, err := x.file.appendRanges(ctx, nil, byteRange{sp.offset, min(sp.size, batchSize)}) // UIDs precede attachments
 	if err != nil {
 		return err
 	}
-	parts, _ := contentline.Parse(text, maxBatchLines) // it cannot have more lines
+	parts, _ := contentline.Parse(text, maxBatchLines) // the text cannot exceed the line limit
 	if len(parts) == 0 {
 		return nil
 	}
@@ -206,7 +209,7 @@ func (x *exportIndex) indexRange(ctx context.Context, begin, end int64) error {
 	return ctx.Err()
 }
 
-// nextBatch parses the next batch. A group that is larger than a batch is one by itself.
+// nextBatch parses the next batch. A group that is larger than batchSize forms a batch of its own.
 func (x *exportIndex) nextBatch(ctx context.Context) (e exportBatch, err error) {
 	ranges, size := slices.Clone(x.groups[0]), totalSize(x.groups[0])
 	for x.groups = x.groups[1:]; len(x.groups) > 0 && size+totalSize(x.groups[0]) <= batchSize; x.groups = x.groups[1:] {
@@ -229,6 +232,7 @@ func (x *exportIndex) nextBatch(ctx context.Context) (e exportBatch, err error) 
 	return e, err
 }
 
+// oversizedBatch returns a batch that holds only the title of an entry that is too large to import.
 func (x *exportIndex) oversizedBatch(ctx context.Context, first byteRange) (exportBatch, error) {
 	text, err := x.file.appendRanges(ctx, nil, byteRange{first.offset, min(first.size, maxSampleBytes)})
 	title := ""

@@ -14,7 +14,7 @@ import (
 	"redhen/appliance/feature/organizer/ical"
 )
 
-// serializeEntries returns each event with its exceptions and zones, and each card, as text.
+// serializeEntries serializes each event, with its exceptions and time zones, and each contact.
 func serializeEntries(o *Organizer, e exportBatch) (all []string) {
 	for _, p := range ical.Split(e.calendars, &o.zones) {
 		if p.Err == nil {
@@ -27,7 +27,7 @@ func serializeEntries(o *Organizer, e exportBatch) (all []string) {
 	return all
 }
 
-// readEntriesInBatches reads a file as an import does.
+// readEntriesInBatches reads a file in batches, as an import does.
 func readEntriesInBatches(t *testing.T, o *Organizer, file []byte) (all []string, batches int, _ error) {
 	spooled, err := o.spoolToDisk(bytes.NewReader(file))
 	if err != nil {
@@ -44,7 +44,8 @@ func readEntriesInBatches(t *testing.T, o *Organizer, file []byte) (all []string
 	return all, batches, nil
 }
 
-// largeExport has the exceptions of its events at the far end, and their zone behind them.
+// largeExport returns an export in which the exceptions come long after their events, and the time
+// zone comes after both.
 func largeExport() string {
 	var events, exceptions strings.Builder
 	for i := range 1500 {
@@ -64,7 +65,7 @@ func TestBatches_MatchTheWholeFile(t *testing.T) {
 	if err != nil || len(want) != 1501 {
 		t.Fatalf("%d entries, %v", len(want), err)
 	}
-	utf16, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(text) // both can encode the text
+	utf16, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(text) // both encodings can represent the text
 	windows, _ := charmap.Windows1252.NewEncoder().String(text)
 	for name, file := range map[string]string{
 		"clean": text, "BOM": "\ufeff" + text, "LF": strings.ReplaceAll(text, "\r", ""), "CR": strings.ReplaceAll(text, "\n", ""),

@@ -14,16 +14,17 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// CollectionKind tells calendars from address books. It is the name of the folder that they are in.
+// CollectionKind distinguishes calendars from address books. Its value is the name of the top-level
+// folder that contains them.
 type CollectionKind string
 
-// The kinds.
+// The kinds of collection.
 const (
 	KindCalendar    CollectionKind = "Calendars"
 	KindAddressBook CollectionKind = "Contacts"
 )
 
-// FileExtension is that of the kind's files.
+// FileExtension returns the file extension for items of this kind.
 func (k CollectionKind) FileExtension() string {
 	if k == KindAddressBook {
 		return ".vcf"
@@ -31,27 +32,28 @@ func (k CollectionKind) FileExtension() string {
 	return ".ics"
 }
 
-// DefaultCollectionName is the name of the collection that everybody has at first, in every language:
-// two houses that make it at once make the same.
+// DefaultCollectionName is the name of the collection that every user starts with. It is the same
+// in every language, so that two houses that create it concurrently create the same collection.
 const DefaultCollectionName = "Personal"
 
-// The stored properties of a collection that have a meaning here; their values are plain text.
+// Names of the collection properties that this package interprets. Their values are plain text.
 const (
 	TitleProp     = "organizer.title"
 	ColourProp    = "organizer.colour" // "#RRGGBB" or "#RRGGBBAA"
-	SortOrderProp = "organizer.order"  // a number; the lowest comes first
+	SortOrderProp = "organizer.order"  // a number; the lowest sorts first
 )
 
 // Collection is a calendar or an address book.
 type Collection struct {
 	Kind CollectionKind
-	// Name is that of its folder, Path where that is. Apps choose names that nobody wants to read.
+	// Name is the name of the collection's folder, and Path is the folder's path. Clients choose
+	// names that are not meant for display.
 	Name, Path string
-	// Title is what people call it.
+	// Title is the display name.
 	Title string
-	// Colour is "#" and six hex digits, whatever is stored.
+	// Colour is always "#" followed by six hex digits, whatever value is stored.
 	Colour string
-	// Props are its stored properties.
+	// Props are the collection's stored properties.
 	Props map[string][]byte
 
 	sortOrder int
@@ -67,7 +69,7 @@ func collectionFromInfo(kind CollectionKind, info space.Info) Collection {
 		Colour: collectionColour(info), Props: info.Props, sortOrder: order, etag: info.ETag()}
 }
 
-// collectionColour returns the stored colour, or else one that follows from the name.
+// collectionColour returns the stored colour. If none is valid, it derives a colour from the name.
 func collectionColour(info space.Info) string {
 	if c := string(info.Props[ColourProp]); len(c) >= 7 && c[0] == '#' && strings.Trim(c[1:7], "0123456789abcdefABCDEF") == "" {
 		return c[:7]
@@ -81,7 +83,8 @@ func collectionColour(info space.Info) string {
 	return colours[h.Sum32()%uint32(len(colours))]
 }
 
-// EnsureHomeFolder returns the folder that the collections of a kind are in, and makes it if need be.
+// EnsureHomeFolder returns the folder that contains the collections of a kind, and creates it if
+// necessary.
 func (o *Organizer) EnsureHomeFolder(ctx context.Context, files *space.FS, kind CollectionKind) (space.Info, error) {
 	homeDir, err := files.EnsureFolder(ctx, "/"+string(kind))
 	if err != nil {
@@ -90,8 +93,9 @@ func (o *Organizer) EnsureHomeFolder(ctx context.Context, files *space.FS, kind 
 	return files.Stat(ctx, homeDir)
 }
 
-// Collections returns the calendars or the address books, in the order that the person gave them, else by
-// their titles. Where there is none it makes Personal; who may not write then gets none.
+// Collections returns the calendars or the address books in the order that the user chose, and
+// otherwise by title. If there are none, it creates the default collection. In that case a user
+// without write access gets an empty list.
 func (o *Organizer) Collections(ctx context.Context, files *space.FS, kind CollectionKind) ([]Collection, error) {
 	homeDir, err := files.EnsureFolder(ctx, "/"+string(kind))
 	if err != nil {
@@ -107,7 +111,7 @@ func (o *Organizer) Collections(ctx context.Context, files *space.FS, kind Colle
 	return listCollections(ctx, files, kind, homeDir)
 }
 
-// ignoreError returns err, or nil when it is a harmless one.
+// ignoreError returns nil if err matches ignored, and err otherwise.
 func ignoreError(err, ignored error) error {
 	if errors.Is(err, ignored) {
 		return nil
@@ -127,10 +131,11 @@ func listCollections(ctx context.Context, files *space.FS, kind CollectionKind, 
 	return all, err
 }
 
-// isHiddenName reports whether a name is one that computers make for themselves, such as a Mac's "._a.ics".
+// isHiddenName reports whether name is that of a hidden file that an operating system creates for
+// itself, such as "._a.ics" on macOS.
 func isHiddenName(name string) bool { return strings.HasPrefix(name, ".") }
 
-// Collection returns the one of a name, space.ErrNotFound when there is none.
+// Collection returns the collection with the given name, or [space.ErrNotFound] if there is none.
 func (o *Organizer) Collection(ctx context.Context, files *space.FS, kind CollectionKind, name string) (Collection, error) {
 	all, err := o.Collections(ctx, files, kind)
 	if err != nil {
@@ -143,7 +148,8 @@ func (o *Organizer) Collection(ctx context.Context, files *space.FS, kind Collec
 	return Collection{}, space.ErrNotFound
 }
 
-// CreateCollection makes a collection with these stored properties; space.ErrExists when the name is taken.
+// CreateCollection creates a collection with the given properties. It returns [space.ErrExists] if
+// the name is taken.
 func (o *Organizer) CreateCollection(ctx context.Context, files *space.FS, kind CollectionKind, name string, props map[string][]byte) (space.WriteResult, error) {
 	if space.CheckName(name) != nil || isHiddenName(name) {
 		return space.WriteResult{}, space.ErrBadName

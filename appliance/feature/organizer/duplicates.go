@@ -9,13 +9,15 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// Twins are files with one UID. When two houses change an event or card at once, the catalog keeps
-// both: "X.ics", and a conflict copy "X (kept at Oak Street, 12 Nov).ics". The next listing merges them.
+// Duplicates are files that have the same UID. When two houses edit an event or a contact
+// concurrently, the catalog (the space's index of files) keeps both versions: "X.ics" and a
+// conflict copy such as "X (kept at Oak Street, 12 Nov).ics". The next listing merges them.
 
-// conflictNameMarker is in the name of what the catalog has kept beside something else.
+// conflictNameMarker occurs in the name of every conflict copy that the catalog creates.
 const conflictNameMarker = " (kept"
 
-// groupDuplicates returns the items that share a UID, in each group the newest last.
+// groupDuplicates returns the groups of items that share a UID. Each group is sorted with the
+// newest item last.
 func groupDuplicates(items []Item) (groups [][]Item) {
 	first, group := make(map[string]int, len(items)), map[string]int{}
 	for i, it := range items {
@@ -35,12 +37,13 @@ func groupDuplicates(items []Item) (groups [][]Item) {
 	return groups
 }
 
-// compareByModTime goes by the time at which a house took the bytes, as the catalog does for records.
+// compareByModTime orders items by the time at which a house accepted their content. The catalog
+// orders last-writer-wins records in the same way.
 func compareByModTime(a, b Item) int {
 	return cmp.Or(a.ModTime.Compare(b.ModTime), a.Version.Compare(b.Version))
 }
 
-// findConflictPair returns one of the twins that was kept beside another, and that other.
+// findConflictPair returns a conflict copy from a group of duplicates, together with its original.
 func findConflictPair(duplicates []Item) (conflictCopy, original Item, ok bool) {
 	for _, conflictCopy := range duplicates {
 		at := strings.LastIndex(conflictCopy.Name, conflictNameMarker)
@@ -56,8 +59,9 @@ func findConflictPair(duplicates []Item) (conflictCopy, original Item, ok bool) 
 	return Item{}, Item{}, false
 }
 
-// resolveConflicts merges each conflict copy into the file that was meant, and reports whether it has tried to.
-// What fails, because the disk is full or another house does the same, is tried again at the next look.
+// resolveConflicts merges each conflict copy into its original, and reports whether it attempted a
+// merge. A merge can fail because the disk is full or because another house is performing the same
+// merge. It is then retried at the next listing.
 func (o *Organizer) resolveConflicts(ctx context.Context, files *space.FS, c Collection, all []Item) (tried bool) {
 	for _, duplicates := range groupDuplicates(all) {
 		if _, _, ok := findConflictPair(duplicates); ok {
@@ -70,6 +74,7 @@ func (o *Organizer) resolveConflicts(ctx context.Context, files *space.FS, c Col
 	return tried
 }
 
+// mergeDuplicates merges all conflict copies in one group of duplicates.
 func (o *Organizer) mergeDuplicates(ctx context.Context, files *space.FS, c Collection, duplicates []Item) error {
 	for {
 		conflictCopy, original, ok := findConflictPair(duplicates)

@@ -19,7 +19,7 @@ import (
 
 const eventPath = "/Calendars/Personal/a.ics"
 
-// versionTitles returns the titles of the versions of a file, the newest first.
+// versionTitles returns the event title in each version of a file, newest first.
 func (d *testEnv) versionTitles(path string) (titles []string) {
 	for _, v := range must(d.files.Versions(d.t.Context(), path)) {
 		f := must(d.files.OpenVersion(d.t.Context(), path, v.Version))
@@ -44,7 +44,8 @@ func (d *testEnv) listNames(dir string) (all []string) {
 	return all
 }
 
-// A watched store tells of each write before it is done; an error takes its place.
+// hookedStore calls a hook before each write. If the hook returns an error, the write fails with
+// that error.
 type hookedStore struct {
 	*spacetest.Store
 	beforeWrite func(catalog.Op) error
@@ -57,25 +58,30 @@ func (w hookedStore) Write(ctx context.Context, by ident.AccountID, op catalog.O
 	return w.Store.Write(ctx, by, op, insist)
 }
 
+// withWriteHook returns a second environment on the same store that calls the hook before each
+// write.
 func (d *testEnv) withWriteHook(before func(catalog.Op) error) *testEnv {
 	return &testEnv{organizer.New(), d.t, d.store, space.New(space.Config{Store: hookedStore{d.store, before}, Account: "robin", Now: d.store.Now})}
 }
 
-// putWhilePartitioned has an app write at a house that is alone. What it returns hands the write in, as that house's journal does.
+// putWhilePartitioned simulates a client's write at a partitioned house. The returned function
+// replays the write, as that house's journal does after reconnecting.
 func (d *testEnv) putWhilePartitioned(file string, cond organizer.Preconditions) (replay func()) {
 	var captured catalog.Op
 	partitioned := d.withWriteHook(func(op catalog.Op) error { captured = op; return space.ErrUnreachable })
 	partitioned.Put(d.t.Context(), partitioned.files, d.defaultCollection(organizer.KindCalendar), "a.ics", []byte(file), cond)
 	d.store.AdvanceClock(time.Minute)
 	return func() {
-		captured.If, captured.LastWriterWins = catalog.Condition{}, false // what is promised is not refused, and stands beside
+		captured.If, captured.LastWriterWins = catalog.Condition{}, false // an acknowledged write becomes a conflict copy instead of failing
 		if out, _, err := d.store.Write(d.t.Context(), "robin", captured, 0); err != nil || out.Status != catalog.ConflictCopy {
 			d.t.Fatalf("handed in: %v, %v", out.Status, err)
 		}
 	}
 }
 
-// newConflictEnv returns a desk at which two houses have edited one event, "older" first; one of them comes first in the log.
+// newConflictEnv returns an environment in which two houses have edited the same event, first with
+// the title "older" and then with "newer". The argument first selects which edit comes first in the
+// log.
 func newConflictEnv(t *testing.T, level uint64, first string) *testEnv {
 	d := newTestEnv(t)
 	d.store.Level = level
@@ -179,7 +185,7 @@ func TestCollections_ConcurrentHousesCreateOneDefault(t *testing.T) {
 	for _, kind := range []organizer.CollectionKind{organizer.KindCalendar, organizer.KindAddressBook} {
 		other := d.withWriteHook(func(op catalog.Op) error {
 			if op.Name == organizer.DefaultCollectionName || kind == organizer.KindAddressBook {
-				d.defaultCollection(kind) // between its look and its write
+				d.defaultCollection(kind) // between the other house's listing and its write
 			}
 			return nil
 		})

@@ -16,39 +16,47 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// maxListedRejects is how many entries that could not be read are named.
+// maxListedRejects is the maximum number of unreadable entries that are listed by name.
 const maxListedRejects = 100
 
-// ImportTarget says where an import goes, by the Name of a collection that exists. Empty means Personal, or else the
-// first; but each calendar of a zip then goes to the calendar of its own title, which is made if need be.
+// ImportTarget selects the destination of an import by the names of existing collections. An empty
+// name means the default collection, or the first collection if the default does not exist. With an
+// empty Calendar, however, each calendar in a zip file goes to the calendar with the same title,
+// which is created if necessary.
 type ImportTarget struct{ Calendar, AddressBook string }
 
-// ImportResult is what became of the entries of an import. An event with all its exceptions is one.
+// ImportResult reports the outcome of an import. An event and all of its exceptions count as one
+// entry.
 type ImportResult struct {
-	// Events, with to-dos, and Cards are how many could be read, of each kind.
+	// Events and Cards count the readable entries of each kind. Events includes to-dos.
 	Events, Cards int
-	// Added were new. Already were here as they are, or have been changed here since the export.
-	// Changed replaced what was here, which is now in its file's history.
+	// Added counts the new entries. Unchanged counts the entries that already existed in the same
+	// form or were edited on the box after the export. Updated counts the entries that replaced an
+	// existing item, whose previous content is in the file's version history.
 	Added, Unchanged, Updated int
-	// Failed is how many could not be read; Unread names the first 100.
+	// Failed counts the entries that could not be read. Rejected lists the first 100 of them.
 	Failed   int
 	Rejected []RejectedEntry
-	// CollectionTitles are those of the collections that it went to.
+	// CollectionTitles are the titles of the collections that received entries.
 	CollectionTitles []string
-	// Copies is the least number of houses that have what was written; 0 when nothing was.
+	// Copies is the lowest number of houses that stored any of the writes. It is 0 if nothing was
+	// written.
 	Copies int
 }
 
-// RejectedEntry is an entry, or a file of a zip, that was left out.
+// RejectedEntry is an entry, or a file in a zip archive, that was not imported.
 type RejectedEntry struct {
-	// Name is its title or name; it may be empty.
+	// Name is the title of the entry or the name of the file. It may be empty.
 	Name   string
 	Reason RejectReason
 }
 
-// Import brings in an .ics or .vcf file as any service or phone exports it, or a zip of such files; it goes by
-// the bytes, not by a name. To import a file twice makes no doubles. A file with nothing to take is
-// refused with a Cause. With an error of package space the result tells what had come until then.
+// Import imports an .ics or .vcf file as any service or phone exports it, or a zip archive of such
+// files. It detects the format from the content, not from a file name. Importing a file twice
+// creates no duplicates.
+//
+// A file without importable entries is rejected with a [RejectReason]. After an error from package
+// space, the result describes what had been imported up to that point.
 func (o *Organizer) Import(ctx context.Context, files *space.FS, r io.Reader, dest ImportTarget) (ImportResult, error) {
 	file, err := o.spoolToDisk(r)
 	if err != nil {
@@ -73,19 +81,20 @@ func (o *Organizer) Import(ctx context.Context, files *space.FS, r io.Reader, de
 	return im.result, err
 }
 
-// An importer is one import on its way.
+// importJob holds the state of one running import.
 type importJob struct {
 	organizer *Organizer
 	files     *space.FS
 	dest      ImportTarget
-	// existingPaths has the paths of what a collection had before the current file, by its path and their UIDs.
+	// existingPaths holds the paths of the items that each collection had before the current file
+	// was imported. The keys are the collection's path and then the item's UID.
 	existingPaths map[string]map[string]string
 
-	mu     sync.Mutex // guards result while entries are written
+	mu     sync.Mutex // guards result while entries are being written
 	result ImportResult
 }
 
-// importFile imports a file that is no zip, one batch at a time.
+// importFile imports a file that is not a zip archive, one batch at a time.
 func (im *importJob) importFile(ctx context.Context, file *spoolFile, byTitle bool) error {
 	clear(im.existingPaths)
 	for e, err := range im.organizer.readBatches(ctx, file) {
@@ -131,7 +140,7 @@ func (im *importJob) rejectEntry(name string, cause RejectReason) {
 	}
 }
 
-// importBatch writes the events and the cards of one file.
+// importBatch writes the events and contacts of one batch.
 func (im *importJob) importBatch(ctx context.Context, e exportBatch, byTitle bool) error {
 	if events := im.splitEvents(e.calendars); len(events) > 0 {
 		c, err := im.targetCollection(ctx, KindCalendar, im.dest.Calendar)
@@ -169,7 +178,7 @@ func (im *importJob) splitEvents(calendars []*contentline.Component) (all []impo
 	}
 	for _, c := range calendars {
 		if c.Truncated && !slices.ContainsFunc(c.Children, func(p *contentline.Component) bool { return p.Truncated && ical.IsEntry(p) }) {
-			im.rejectEntry("", ReasonTruncated) // between two events: nobody knows how many are missing
+			im.rejectEntry("", ReasonTruncated) // truncated between events, so the number lost is unknown
 		}
 	}
 	return all
@@ -188,7 +197,7 @@ func (im *importJob) splitCards(cards []*contentline.Component) (all []importEnt
 	return all
 }
 
-// targetCollection returns the collection of a name, or the usual one.
+// targetCollection returns the named collection, or the default one if name is empty.
 func (im *importJob) targetCollection(ctx context.Context, kind CollectionKind, name string) (Collection, error) {
 	all, err := im.organizer.Collections(ctx, im.files, kind)
 	switch i := slices.IndexFunc(all, func(c Collection) bool { return c.Name == cmp.Or(name, DefaultCollectionName) }); {
@@ -204,7 +213,8 @@ func (im *importJob) targetCollection(ctx context.Context, kind CollectionKind, 
 	return all[0], nil
 }
 
-// ensureCalendarByTitle returns the calendar that has a title, or had it when an import made it.
+// ensureCalendarByTitle returns the calendar that has the given title, or had it when an import
+// created it. It creates the calendar if there is none.
 func (im *importJob) ensureCalendarByTitle(ctx context.Context, title, colour string) (Collection, error) {
 	title = strings.Join(strings.Fields(strings.ToValidUTF8(title[:min(len(title), 200)], "")), " ")
 	name := cmp.Or(strings.TrimLeft(space.SanitizePath(strings.ReplaceAll(title, "/", "-")), "."), DefaultCollectionName)

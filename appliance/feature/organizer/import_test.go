@@ -18,7 +18,7 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// fileVariants returns the ways in which a file is saved without becoming another.
+// fileVariants returns transformations that change how a file is saved but not what it means.
 func fileVariants() map[string]func(string) string {
 	replace := func(old, by string) func(string) string {
 		return func(s string) string { return strings.ReplaceAll(s, old, by) }
@@ -47,7 +47,7 @@ func fileVariants() map[string]func(string) string {
 	}
 }
 
-// makeZip takes names and contents by turns.
+// makeZip returns a zip archive. The arguments alternate between file names and contents.
 func makeZip(files ...string) string {
 	var b bytes.Buffer
 	z := zip.NewWriter(&b)
@@ -86,7 +86,7 @@ func TestImport_UpdatesOnlyOlderItems(t *testing.T) {
 	d := newTestEnv(t)
 	first := readTestdata("google.ics")
 	d.mustImport(first)
-	later := strings.ReplaceAll(first, "DTSTAMP:202603", "DTSTAMP:202604") // Google writes the time of the export
+	later := strings.ReplaceAll(first, "DTSTAMP:202603", "DTSTAMP:202604") // Google sets DTSTAMP to the time of the export
 	later = strings.Replace(later, "20260220T100000Z\r\nSUMMARY:Reise nach Köln", "20260310T100000Z\r\nSUMMARY:Reise nach Bonn", 1)
 	assertEqual(t, d.mustImport(later), organizer.ImportResult{Events: 2, Unchanged: 1, Updated: 1, CollectionTitles: []string{"Personal"}, Copies: 1})
 	assertEqual(t, d.mustImport(first), organizer.ImportResult{Events: 2, Unchanged: 2, CollectionTitles: []string{"Personal"}})
@@ -156,7 +156,8 @@ func TestImport_StopsOnFullDisk(t *testing.T) {
 	}
 }
 
-// Whatever comes is shown, and is here already when it comes again.
+// FuzzNoImportMakesDoubles checks that everything imported can be listed, and that importing the
+// same file again adds nothing.
 func FuzzNoImportMakesDoubles(f *testing.F) {
 	for _, name := range []string{"google.ics", "outlook.ics", "android.vcf", "icloud.vcf"} {
 		f.Add(readTestdata(name))
@@ -176,7 +177,7 @@ func FuzzNoImportMakesDoubles(f *testing.F) {
 	})
 }
 
-// exportWithEvents returns an export of n events, some each day; every tenth repeats.
+// exportWithEvents returns an export of n events, several per day. Every tenth event recurs.
 func exportWithEvents(n int) string {
 	var b strings.Builder
 	for i := range n {

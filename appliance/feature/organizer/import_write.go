@@ -14,13 +14,13 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// An arrival is an entry of an import, as the file that it is to be.
+// importEntry is one entry of an import, in the form of the file that it will become.
 type importEntry struct {
 	title     string
 	component *contentline.Component
 }
 
-// writeEntries writes entries of different UIDs into a collection.
+// writeEntries writes entries into a collection. The entries must have distinct UIDs.
 func (im *importJob) writeEntries(ctx context.Context, c Collection, all []importEntry) error {
 	pathsByUID := im.existingPaths[c.Path]
 	if pathsByUID == nil {
@@ -50,6 +50,7 @@ func (im *importJob) writeEntries(ctx context.Context, c Collection, all []impor
 	return g.Wait()
 }
 
+// writeEntry creates a file for an entry, or updates the existing file with the same UID.
 func (im *importJob) writeEntry(ctx context.Context, c Collection, a importEntry, pathsByUID map[string]string) error {
 	file := a.component.Bytes()
 	g, err := im.organizer.summarize(c.Kind, file)
@@ -60,7 +61,8 @@ func (im *importJob) writeEntry(ctx context.Context, c Collection, a importEntry
 	if path, ok := pathsByUID[g.uid]; ok {
 		return im.replaceIfNewer(ctx, c.Kind, path, a.component, file)
 	}
-	// The name follows from the UID, so that two houses that import one file make the same files.
+	// The file name is derived from the UID, so that two houses that import the same export create
+	// the same files.
 	name := contentline.HashLines(g.uid) + c.Kind.FileExtension()
 	for n := 1; ; n++ {
 		path := space.Join(c.Path, space.NumberedName(name, n))
@@ -78,7 +80,9 @@ func (im *importJob) writeEntry(ctx context.Context, c Collection, a importEntry
 	}
 }
 
-// replaceIfNewer writes an entry over the file of its UID if it has news. It is no record, so that the history keeps what was there.
+// replaceIfNewer overwrites the existing file of a UID if the imported entry differs and is not
+// older. The write is not a last-writer-wins record ([space.PutOptions.LastWriterWins]), so the
+// version history keeps the previous content.
 func (im *importJob) replaceIfNewer(ctx context.Context, kind CollectionKind, path string, incoming *contentline.Component, file []byte) error {
 	old, _, err := loadFile(ctx, im.files, path)
 	if ignoreError(ignoreError(err, space.ErrContentLost), space.ErrNotFound) != nil {
@@ -96,7 +100,8 @@ func (im *importJob) replaceIfNewer(ctx context.Context, kind CollectionKind, pa
 	return err
 }
 
-// countEntry adds one to a number of the result; kept is 0 when nothing was written.
+// countEntry increments the counter n of the result. The argument copies is the number of houses
+// that stored the write, or 0 if nothing was written.
 func (im *importJob) countEntry(kind CollectionKind, n *int, copies int) {
 	im.mu.Lock()
 	defer im.mu.Unlock()

@@ -18,16 +18,18 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// maxParallelReads is how many files are read at once: the bytes may have to come from another house.
+// maxParallelReads is the number of files that are read in parallel. Their content may have to be
+// fetched from another house.
 const maxParallelReads = 8
 
-// maxParallelReadBytes is how many bytes those files have together. A larger one is read alone.
+// maxParallelReadBytes limits the total size of the files that are read in parallel. A larger file
+// is read on its own.
 const maxParallelReadBytes = 512 << 10
 
-// Item is the file of an event, a to-do or a card.
+// Item is the file of an event, a to-do or a contact.
 type Item struct {
 	space.Info
-	summary *itemSummary // nil while its bytes are at no box in reach
+	summary *itemSummary // nil while no reachable box has the content
 }
 
 func (it Item) uid() string {
@@ -37,11 +39,14 @@ func (it Item) uid() string {
 	return it.summary.uid
 }
 
+// isListed reports whether the item is listed. That is the case for an event or a contact, and for
+// a file whose content is unavailable.
 func (it Item) isListed() bool {
 	return it.summary == nil || it.summary.event != nil || it.summary.card != nil
 }
 
-// ComponentName returns "VEVENT", "VTODO" or "VJOURNAL"; empty for a card, and while the bytes are not in reach.
+// ComponentName returns "VEVENT", "VTODO" or "VJOURNAL". It returns "" for a contact and while the
+// content is unavailable.
 func (it Item) ComponentName() string {
 	if it.summary == nil || it.summary.event == nil {
 		return ""
@@ -49,8 +54,9 @@ func (it Item) ComponentName() string {
 	return it.summary.event.ComponentName
 }
 
-// MayOverlap reports whether an event may take place from one moment up to another; dates are taken to be in loc.
-// In doubt it does: an app removes its own copy of what is not listed.
+// MayOverlap reports whether an event may occur in the range [from, to). Dates without a zone are
+// interpreted in loc. In case of doubt it returns true, because a client deletes its own copy of
+// any item that is not listed.
 func (it Item) MayOverlap(work *ical.ExpansionBudget, from, to time.Time, loc *time.Location) bool {
 	if it.summary == nil || it.summary.event == nil || !it.summary.event.HasStart() {
 		return true
@@ -59,14 +65,15 @@ func (it Item) MayOverlap(work *ical.ExpansionBudget, from, to time.Time, loc *t
 	return !none
 }
 
-// IsValidItemName reports whether an item of the collection can have this name: one without an ending can.
+// IsValidItemName reports whether an item of the collection may have this name. A name without an
+// extension is allowed.
 func (c Collection) IsValidItemName(name string) bool {
 	ext := strings.ToLower(path.Ext(name))
 	return space.CheckName(name) == nil && !isHiddenName(name) && (ext == c.Kind.FileExtension() || ext == "")
 }
 
-// Items returns what a collection shows, in the order of the names. A file whose bytes are
-// at no box in reach is among them: an app would take it for removed.
+// Items returns the items of a collection, sorted by name. It includes files whose content no
+// reachable box has, because a client would otherwise treat them as deleted.
 func (o *Organizer) Items(ctx context.Context, files *space.FS, c Collection) ([]Item, error) {
 	all, err := o.scanFolder(ctx, files, c)
 	if err == nil && o.resolveConflicts(ctx, files, c, all) {
@@ -81,7 +88,8 @@ func (o *Organizer) Items(ctx context.Context, files *space.FS, c Collection) ([
 	return slices.DeleteFunc(all, func(it Item) bool { return older[it.Name] }), err
 }
 
-// scanFolder returns the events or cards in a folder, also those that share a UID. It reads only files that are new to it.
+// scanFolder returns the events or contacts in a folder, including those that share a UID. It reads
+// only the files that are not in the cache.
 func (o *Organizer) scanFolder(ctx context.Context, files *space.FS, c Collection) ([]Item, error) {
 	infos, err := files.List(ctx, c.Path)
 	if err != nil {
@@ -103,7 +111,7 @@ func (o *Organizer) scanFolder(ctx context.Context, files *space.FS, c Collectio
 			}
 			defer memory.Release(min(info.Size, maxParallelReadBytes))
 			all[i], _, err = o.readItem(ctx, files, c.Kind, info.Path)
-			if err != nil { // one that was removed in this moment is still listed: as of a moment ago
+			if err != nil { // a file that was just deleted is still listed, as of a moment ago
 				all[i] = Item{Info: info}
 			}
 			return ignoreError(ignoreError(err, space.ErrContentUnavailable), space.ErrNotFound)
@@ -128,8 +136,9 @@ func (o *Organizer) readItem(ctx context.Context, files *space.FS, kind Collecti
 	return Item{info, g}, file, nil
 }
 
-// Read returns an item and its bytes; space.ErrNotFound when the name is that of none. The bytes are those
-// of the file, unless apps could not read them: then they are the same in UTF-8, and vCard 3.0.
+// Read returns an item and its content, or [space.ErrNotFound] if no item has this name. The
+// content is that of the file, unless clients could not parse it. In that case it is converted to
+// UTF-8 and to vCard 3.0.
 func (o *Organizer) Read(ctx context.Context, files *space.FS, c Collection, name string) (Item, []byte, error) {
 	if !c.IsValidItemName(name) {
 		return Item{}, nil, space.ErrNotFound

@@ -13,23 +13,23 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// ancestorsProp lists the versions that an edit builds on, the newest first, as short hashes. It
-// lets a merge find the version that two edits have in common.
+// ancestorsProp is the file property that lists the versions on which an edit is based, as short
+// hashes, newest first. A merge uses it to find the common ancestor of two edits.
 const ancestorsProp = "redhen:ancestors"
 
 const (
-	ancestorHashSize = 8 // bytes of one hash
+	ancestorHashSize = 8 // bytes per hash
 	maxAncestors     = 8
 )
 
-// conflictTitleSuffix follows the title of a conflict copy.
+// conflictTitleSuffix is appended to the title of a conflict copy.
 const conflictTitleSuffix = " (conflicting edit)"
 
 func ancestorHash(version space.Info) []byte {
 	return []byte(contentline.HashLines(version.Version.String())[:ancestorHashSize])
 }
 
-// nextVersionProps returns the properties for the version that follows one.
+// nextVersionProps returns the properties for the version that follows the given one.
 func nextVersionProps(version space.Info) map[string][]byte {
 	older := version.Props[ancestorsProp]
 	props := map[string][]byte{}
@@ -38,10 +38,10 @@ func nextVersionProps(version space.Info) map[string][]byte {
 	return props
 }
 
-// mergeConflictCopy merges a conflict copy into the file that was meant, and removes it. Where both changed the
-// same field, the newer edit wins, and the older one becomes an item of its own.
+// mergeConflictCopy merges a conflict copy into the original file and deletes the copy. If both
+// edits changed the same field, the newer edit wins and the older edit becomes a separate item.
 //
-// Each step can be repeated, and two houses that do it at once write the same bytes.
+// Every step is idempotent, and two houses that merge concurrently write the same bytes.
 func (o *Organizer) mergeConflictCopy(ctx context.Context, files *space.FS, c Collection, conflictCopy, original Item) (space.Info, error) {
 	if err := budget.Reserve(ctx, budget.EstimateParseMemory(2*(conflictCopy.Size+original.Size))); err != nil {
 		return space.Info{}, err
@@ -87,8 +87,9 @@ func readVersion(ctx context.Context, files *space.FS, kind CollectionKind, vers
 	return parseItem(kind, file)
 }
 
-// commonAncestor returns the newest version of meant on which beside builds, and nil if that is not
-// known or no longer there. A merge without one loses nothing, but finds more conflicts.
+// commonAncestor returns the newest version of the original on which the conflict copy is based. It
+// returns nil if that version is unknown or no longer exists. A merge without an ancestor loses no
+// data, but it finds more conflicts.
 func commonAncestor(ctx context.Context, files *space.FS, kind CollectionKind, conflictCopy, original space.Info) (*contentline.Component, error) {
 	history, err := files.Versions(ctx, original.Path)
 	if err != nil {
@@ -96,16 +97,17 @@ func commonAncestor(ctx context.Context, files *space.FS, kind CollectionKind, c
 	}
 	for ancestor := range slices.Chunk(conflictCopy.Props[ancestorsProp], ancestorHashSize) {
 		if i := slices.IndexFunc(history, func(v space.Info) bool { return bytes.Equal(ancestorHash(v), ancestor) }); i >= 0 {
-			base, _ := readVersion(ctx, files, kind, history[i]) // see above
+			base, _ := readVersion(ctx, files, kind, history[i]) // on error, merge without an ancestor
 			return base, nil
 		}
 	}
 	return nil, nil
 }
 
-// saveLosingEdit stores the losing side of a conflict under a UID of its own, with a title that says so.
+// saveLosingEdit stores the losing side of a conflict as a separate item, with a new UID and a
+// title that marks it as conflicting.
 func (o *Organizer) saveLosingEdit(ctx context.Context, files *space.FS, c Collection, side *contentline.Component, uid string) error {
-	side, err := parseItem(c.Kind, side.Bytes()) // a copy that shares nothing
+	side, err := parseItem(c.Kind, side.Bytes()) // makes a deep copy
 	if err != nil {
 		return err
 	}
@@ -120,7 +122,7 @@ func (o *Organizer) saveLosingEdit(ctx context.Context, files *space.FS, c Colle
 		title = cmp.Or(title, p.Get(label).Text())
 		p.Set("UID", uid)
 		p.Set(label, p.Get(label).Value+conflictTitleSuffix)
-		if n := p.Get("N"); n.Name != "" { // phones show that, not FN
+		if n := p.Get("N"); n.Name != "" { // phones display N rather than FN
 			family, rest, _ := strings.Cut(n.Value, ";")
 			p.Set("N", family+conflictTitleSuffix+";"+rest)
 		}

@@ -1,15 +1,19 @@
-// Package organizer is the calendars and address books of a person. They are folders of the person's space,
-// /Calendars/NAME and /Contacts/NAME, with one file for each event, to-do or card, its bytes as an app sent
-// them: so they have a history, come back when removed, and are in all houses like any file.
+// Package organizer implements a user's calendars and address books. They are the folders
+// /Calendars/NAME and /Contacts/NAME in the user's space (a replicated file tree). Each event,
+// to-do or contact is one file that holds exactly the bytes that the client sent. Like any other
+// file, an item therefore has a version history, can be restored from the trash, and is replicated
+// to the other houses.
 //
-// Pages ask for [Organizer.Collections], [Organizer.Agenda] and [Organizer.Contacts], and bring files to
-// [Organizer.Import]. Apps come through package caldav to [Organizer.Items] and [Organizer.Put].
+// The web pages call [Organizer.Collections], [Organizer.Agenda] and [Organizer.Contacts], and pass
+// uploaded files to [Organizer.Import]. Clients reach [Organizer.Items] and [Organizer.Put] through
+// package caldav.
 //
-// Other doors can put anything into these folders. What an app could not have put there (another ending,
-// a folder, a whole export, a damaged file) stays as it is and is not shown. Of files with one UID the newest
-// is shown; where the others are there because two houses changed it at once, they are merged field by field.
+// Other frontends can write anything into these folders. Files that a client could not have written
+// (another extension, a folder, an entire export, a corrupt file) are left unchanged and are not
+// listed. If several files have the same UID, only the newest is listed. If the others exist
+// because two houses edited the item concurrently, they are merged field by field.
 //
-// Errors are those of package space, or a [RejectReason].
+// Errors come from package space or are a [RejectReason].
 package organizer
 
 import (
@@ -23,18 +27,20 @@ import (
 	"redhen/appliance/feature/organizer/ical"
 )
 
-// How many bytes of memory the caches take at most, for all people together.
+// Memory limits of the caches in bytes, for all users together.
 const (
-	maxSummaryCacheBytes = 32 << 20 // some 40,000 events
+	maxSummaryCacheBytes = 32 << 20 // about 40,000 events
 	maxListingCacheBytes = 8 << 20
 )
 
-// Organizer reads and writes the calendars and address books of all people at one box, and remembers
-// what it has read. It may be used from many goroutines.
+// Organizer reads and writes the calendars and address books of all users on one box, and caches
+// what it has read. It is safe for concurrent use.
 type Organizer struct {
-	// TempDir is where files lie while they are imported; empty means the system's folder for that.
+	// TempDir is the folder for files that are being imported. If it is empty, the system's
+	// temporary folder is used.
 	TempDir string
-	// OnConflict, unless nil, is told the title of an item of which a conflict copy was made.
+	// OnConflict is called, unless it is nil, with the title of an item for which a conflict copy
+	// was created.
 	OnConflict func(ctx context.Context, user ident.AccountID, title string)
 
 	zones        ical.ZoneCache
@@ -42,7 +48,7 @@ type Organizer struct {
 	listingCache *cache.Cache[listingKey, *cachedListing]
 	uidCache     recentUIDCache
 	mergeGroup   singleflight.Group
-	importSem    chan struct{} // full while an import runs
+	importSem    chan struct{} // semaphore that is held while an import runs
 }
 
 // New returns the organizer of a box.
@@ -54,28 +60,34 @@ func New() *Organizer {
 	}
 }
 
-// RejectReason is why a file, or one entry of it, is not taken. It is a key for words, not a word for people.
+// RejectReason is the reason why a file, or one of its entries, is rejected. Its value is a message
+// key, not text for display.
 type RejectReason string
 
-// The causes. The first five are said of files only.
+// The reasons for a rejection. The first five apply only to entire files.
 const (
-	// ReasonEmpty: there is no event and no card in it.
+	// ReasonEmpty means that the file contains no event and no contact.
 	ReasonEmpty RejectReason = "empty"
-	// ReasonSpreadsheet: it is a CSV file or a spreadsheet; the service can export vCard or iCalendar instead.
+	// ReasonSpreadsheet means that the file is a CSV file or a spreadsheet. The service that
+	// produced it can export vCard or iCalendar instead.
 	ReasonSpreadsheet RejectReason = "table"
-	// ReasonWrongFormat: it is neither iCalendar nor vCard, nor a zip with such files.
+	// ReasonWrongFormat means that the file is neither iCalendar nor vCard, nor a zip archive of
+	// such files.
 	ReasonWrongFormat RejectReason = "other-kind"
-	// ReasonCorruptZip: it is a zip, or a file in one, that cannot be unpacked; or it has a password.
+	// ReasonCorruptZip means that a zip archive, or a file in it, cannot be extracted or is
+	// protected by a password.
 	ReasonCorruptZip RejectReason = "damaged"
-	// ReasonNotSingleItem: it has several events or cards, or an event without a UID. Import never says so.
+	// ReasonNotSingleItem means that the file contains several events or contacts, or an event
+	// without a UID. Import never returns it.
 	ReasonNotSingleItem RejectReason = "not-one"
-	// ReasonTooLarge: it is a file above MaxImportBytes, or an entry above MaxItemBytes.
+	// ReasonTooLarge means that a file exceeds MaxImportBytes or an entry exceeds MaxItemBytes.
 	ReasonTooLarge RejectReason = "too-large"
-	// ReasonTruncated: it breaks off before its end.
+	// ReasonTruncated means that the data ends prematurely.
 	ReasonTruncated RejectReason = "cut-short"
-	// ReasonBadDate: the start or the end of the event, or the rule by which it repeats, cannot be read.
+	// ReasonBadDate means that the start, the end or the recurrence rule of an event cannot be
+	// parsed.
 	ReasonBadDate RejectReason = "bad-date"
 )
 
-// Error names the cause.
+// Error implements the error interface.
 func (c RejectReason) Error() string { return "organizer: " + string(c) }

@@ -16,7 +16,7 @@ import (
 	"redhen/appliance/files/space/spacetest"
 )
 
-// A desk is one person's space, and the organizer of their box.
+// testEnv is one user's space and the Organizer of their box.
 type testEnv struct {
 	*organizer.Organizer
 	t     testing.TB
@@ -62,7 +62,7 @@ func (d *testEnv) defaultCollection(kind organizer.CollectionKind) organizer.Col
 	return must(d.Collection(d.t.Context(), d.files, kind, organizer.DefaultCollectionName))
 }
 
-// writeRawFile writes as another door does.
+// writeRawFile writes a file directly to the space, as another frontend would.
 func (d *testEnv) writeRawFile(path, file string) {
 	dir, _ := space.Split(path)
 	must(d.files.EnsureFolder(d.t.Context(), dir))
@@ -75,7 +75,8 @@ func (d *testEnv) readFileText(path string) string {
 	return string(must(io.ReadAll(f)))
 }
 
-// agendaLines returns the agenda of four weeks in Berlin; the clocks change on 29 March.
+// agendaLines returns four weeks of the agenda in Berlin time. Daylight saving time starts on 29
+// March, within that range.
 func (d *testEnv) agendaLines() (lines []string) {
 	berlin := must(time.LoadLocation("Europe/Berlin"))
 	from := time.Date(2026, 3, 23, 0, 0, 0, 0, berlin)

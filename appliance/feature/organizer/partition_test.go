@@ -10,7 +10,8 @@ import (
 	"redhen/appliance/feature/organizer"
 )
 
-// Two real boxes, with their journals and logs; the line between them is down while both are written to.
+// TestPartition_HousesConvergeAfterReconnect uses two real boxes with their journals and raft logs.
+// Both receive writes while the connection between them is down.
 func TestPartition_HousesConvergeAfterReconnect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := appliancetest.New(t, appliancetest.Config{})
@@ -23,7 +24,7 @@ func TestPartition_HousesConvergeAfterReconnect(t *testing.T) {
 			houses = append(houses, &testEnv{Organizer: organizer.New(), t: t, files: must(b.OpenUserSpace(t.Context(), "ada"))})
 		}
 		put := func(at int, uid, title string, cond organizer.Preconditions) string {
-			time.Sleep(time.Minute) // of the bubble
+			time.Sleep(time.Minute) // simulated time
 			d := houses[at]
 			return must(d.Put(t.Context(), d.files, d.defaultCollection(organizer.KindCalendar), uid+".ics", []byte(makeEvent(uid, title)), cond)).Info.ETag()
 		}
@@ -40,7 +41,7 @@ func TestPartition_HousesConvergeAfterReconnect(t *testing.T) {
 			put(last, uid, "newer", cond[uid])
 		}
 		for _, d := range houses {
-			d.mustImport(readTestdata("icloud.vcf")) // the first look at the contacts, too
+			d.mustImport(readTestdata("icloud.vcf")) // also the first access to the address books
 		}
 		mill.Machine.SetUnplugged(false)
 		w.WaitForReplication(2, 10*time.Minute)

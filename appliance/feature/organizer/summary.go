@@ -15,21 +15,24 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// MaxItemBytes is the most bytes of one event or card: room for a photo as a camera takes it.
+// MaxItemBytes is the maximum size of one event or contact. It leaves room for a photo at full
+// camera resolution.
 const MaxItemBytes = 20 << 20
 
-// maxItemLines is the most lines of one, unfolded: a daily meeting with years of exceptions.
+// maxItemLines is the maximum number of unfolded lines in one item. It allows for a daily meeting
+// with years of exceptions.
 const maxItemLines = 200_000
 
-// A gist is what is remembered of a file. It never changes. That of a file that is no event and no card is empty.
+// itemSummary is the parsed, cached form of a file. It is immutable. The summary of a file that is
+// neither an event nor a contact is empty.
 type itemSummary struct {
 	uid          string
 	event        *ical.Event
 	card         *vcard.Card
-	isLegacyCard bool // the card is of a version that apps do not take
+	isLegacyCard bool // the vCard version is one that clients do not accept
 }
 
-// A version names bytes that never change.
+// versionKey identifies one version of a file, whose content never changes.
 type versionKey struct {
 	account ident.AccountID
 	kind    CollectionKind
@@ -37,7 +40,7 @@ type versionKey struct {
 	writeID catalog.WriteID
 }
 
-// parseItem returns the one VCALENDAR or VCARD of a file, or a Cause.
+// parseItem returns the single VCALENDAR or VCARD in a file. Its error is a [RejectReason].
 func parseItem(kind CollectionKind, file []byte) (*contentline.Component, error) {
 	parts, err := contentline.Parse(file, maxItemLines)
 	switch {
@@ -62,7 +65,8 @@ func isTruncated(p *contentline.Component) bool {
 	return p.Truncated
 }
 
-// summarize reads a file; with a Cause comes an empty gist.
+// summarize parses a file into its summary. On failure it returns an empty summary and a
+// [RejectReason].
 func (o *Organizer) summarize(kind CollectionKind, file []byte) (*itemSummary, error) {
 	p, err := parseItem(kind, file)
 	if err != nil {
@@ -92,7 +96,8 @@ func (o *Organizer) cacheSummary(files *space.FS, kind CollectionKind, info spac
 	o.summaryCache.Add(versionKey{files.Account(), kind, info.NodeID, info.Version}, g, weight)
 }
 
-// loadFile returns the bytes of a file, none of one above MaxItemBytes, and which version they are.
+// loadFile returns the content of a file and the version that was read. The content is nil if the
+// file is larger than MaxItemBytes.
 func loadFile(ctx context.Context, files *space.FS, path string) ([]byte, space.Info, error) {
 	f, err := files.Open(ctx, path)
 	if errors.Is(err, space.ErrIsDirectory) {

@@ -12,23 +12,25 @@ import (
 	"redhen/provision/ident"
 )
 
-// ErrUnknownSyncToken says that this box does not know what a token stood for. The app lists everything anew.
+// ErrUnknownSyncToken means that this box does not know the state for which a sync token was
+// issued. The client then lists the entire collection again.
 var ErrUnknownSyncToken = errors.New("organizer: unknown token")
 
-// maxTrashScan is how far back the removed files are searched for changes.
+// maxTrashScan limits the number of trash entries that are searched for deletions.
 const maxTrashScan = 1000
 
-// Snapshot is what a collection shows at one moment.
+// Snapshot is the content of a collection at one point in time.
 type Snapshot struct {
-	// Token is the same at all houses that show the same, and never comes back once something has changed.
+	// Token is the sync token. It is equal at all houses that have the same content, and a value
+	// never recurs after a change.
 	Token string
 	Items []Item
 }
 
-// A listing is what is remembered of a State.
+// cachedListing is the part of a [Snapshot] that is cached in order to compute changes later.
 type cachedListing struct {
-	etagHashes  map[string]uint64 // by name, a hash of the ETag
-	lastTrashed []space.TrashItem // what had been removed from the space last, if anything
+	etagHashes  map[string]uint64 // hash of each item's ETag, keyed by name
+	lastTrashed []space.TrashItem // the space's most recent trash entry, if any
 }
 
 type listingKey struct {
@@ -42,7 +44,8 @@ func hashString(s string) uint64 {
 	return h.Sum64()
 }
 
-// TakeSnapshot returns what a collection shows, and remembers it for Changes while there is room.
+// TakeSnapshot returns the current content of a collection. It caches a listing for ChangesSince,
+// which lasts until the cache evicts it.
 func (o *Organizer) TakeSnapshot(ctx context.Context, files *space.FS, c Collection) (Snapshot, error) {
 	removed, _, err := files.ListTrash(ctx, "", 1)
 	if err != nil {
@@ -52,7 +55,8 @@ func (o *Organizer) TakeSnapshot(ctx context.Context, files *space.FS, c Collect
 	if err != nil {
 		return Snapshot{}, err
 	}
-	// The digest makes the token new; the items make it true, whatever was written since the digest was read.
+	// The folder's digest makes the token differ after every change. The items make the token match
+	// the returned content, even if a write happened after the digest was read.
 	lines, l, weight := []string{c.Path, c.etag}, &cachedListing{make(map[string]uint64, len(items)), removed}, 1000
 	for _, it := range items {
 		lines, l.etagHashes[it.Name] = append(lines, it.Name, it.ETag()), hashString(it.ETag())
@@ -63,7 +67,8 @@ func (o *Organizer) TakeSnapshot(ctx context.Context, files *space.FS, c Collect
 	return s, nil
 }
 
-// ChangesSince returns the token of now, the items that are new or changed since another token, and the names that are gone.
+// ChangesSince returns the current sync token, the items that were added or changed after the token
+// since was issued, and the names of the deleted items.
 func (o *Organizer) ChangesSince(ctx context.Context, files *space.FS, c Collection, since string) (now Snapshot, deleted []string, err error) {
 	previous, known := o.listingCache.Get(listingKey{files.Account(), c.Path + since})
 	if now, err = o.TakeSnapshot(ctx, files, c); err != nil || now.Token == since {
@@ -86,9 +91,10 @@ func (o *Organizer) ChangesSince(ctx context.Context, files *space.FS, c Collect
 	return now, slices.Sorted(maps.Keys(oldNames)), nil
 }
 
-// deletedSince returns the names that were removed from a collection since a listing. One that came and went
-// is in neither listing, but the app that brought it has it. If it was moved away instead, or removed for
-// good, that app keeps its copy until it lists everything.
+// deletedSince returns the names that were deleted from a collection after a listing was taken. An
+// item that was created and deleted in between is in neither listing, but the client that uploaded
+// it has a copy. If such an item was moved away or deleted permanently instead, that client keeps
+// its copy until it lists the entire collection.
 func deletedSince(ctx context.Context, files *space.FS, c Collection, previous *cachedListing) (map[string]bool, error) {
 	names := map[string]bool{}
 	for cursor, n := "", 0; n < maxTrashScan; n += 50 {

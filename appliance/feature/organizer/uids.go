@@ -8,34 +8,36 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// UIDConflictError says that a UID would be that of two items, or that an item would get another.
+// UIDConflictError means that a write would give two items the same UID, or would change the UID of
+// an item.
 type UIDConflictError struct {
-	// Name is that of the item which is in the way.
+	// Name is the name of the conflicting item.
 	Name string
 }
 
-// Error names the item.
+// Error implements the error interface.
 func (e *UIDConflictError) Error() string {
 	return "organizer: the UID conflicts with that of " + e.Name
 }
 
-// recentUIDCache are those of the collection that got a new item last. A phone sends its thousands of events
-// one by one, and the folder is not listed for each. What another door writes in the same moment
-// as that phone is missed, as what another house writes is: it makes twins.
+// recentUIDCache caches the UIDs of the collection that most recently received a new item. A phone
+// uploads thousands of events one at a time, and the cache avoids listing the folder for each of
+// them. The cache misses a concurrent write through another frontend, just as it misses a write at
+// another house. Such a write creates duplicates.
 type recentUIDCache struct {
-	mu        sync.Mutex // guards what follows
+	mu        sync.Mutex // guards the fields below
 	folder    folderVersion
 	uidHashes map[uint64]bool
 }
 
-// A folderVersion is a folder as it was when it had an ETag; the zero one is no folder's.
+// folderVersion identifies the state of a folder by its ETag. The zero value matches no folder.
 type folderVersion struct{ account, path, etag string }
 
 func folderVersionOf(files *space.FS, c Collection) folderVersion {
 	return folderVersion{string(files.Account()), c.Path, c.etag}
 }
 
-// isKnownAbsent reports whether the folder is known not to have the UID.
+// isKnownAbsent reports whether the folder is known not to contain the UID.
 func (r *recentUIDCache) isKnownAbsent(at folderVersion, uid string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -52,7 +54,7 @@ func (r *recentUIDCache) reset(at folderVersion, items []Item) {
 	r.folder, r.uidHashes = at, uidHashes
 }
 
-// recordWrite notes a write, by which the folder has got another ETag.
+// recordWrite records a write of uid that changed the folder's ETag to etag.
 func (r *recentUIDCache) recordWrite(before folderVersion, etag, uid string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -64,7 +66,8 @@ func (r *recentUIDCache) recordWrite(before folderVersion, etag, uid string) {
 	}
 }
 
-// checkUIDUnused returns a *UIDError when an item of the collection has the UID, but for one of a name.
+// checkUIDUnused returns a *UIDConflictError if any item of the collection, other than the one
+// named exceptName, has the UID.
 func (o *Organizer) checkUIDUnused(ctx context.Context, files *space.FS, c Collection, uid, exceptName string) error {
 	if uid == "" || o.uidCache.isKnownAbsent(folderVersionOf(files, c), uid) {
 		return nil

@@ -12,7 +12,7 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// A counting store counts the lists of the calendar Personal.
+// listCountingStore counts how often the default calendar's folder is listed.
 type listCountingStore struct {
 	*spacetest.Store
 	listCalls *int

@@ -20,27 +20,27 @@ import (
 	"redhen/provision/text/charset"
 )
 
-// MaxImportBytes is the most bytes of a file that is imported, and of each file in a zip.
+// MaxImportBytes is the maximum size of an imported file, and of each file in a zip archive.
 const MaxImportBytes = 64 << 20
 
 const (
-	maxUnpackedBytes     = 1 << 30 // bytes of all files of a zip
-	maxZipDirectoryBytes = 4 << 20 // bytes of a zip's list of files
+	maxUnpackedBytes     = 1 << 30 // total size of the files in a zip archive
+	maxZipDirectoryBytes = 4 << 20 // size of a zip archive's central directory
 )
 
-// An export is what a file has, or one batch of a large one: its VCALENDARs and its VCARDs.
+// exportBatch holds the VCALENDAR and VCARD components of a file, or of one batch of a large file.
 type exportBatch struct {
 	calendars, cards []*contentline.Component
-	oversizedTitle   *string // the title of an entry that is too large, in the place of those
+	oversizedTitle   *string // set instead of the above if the entry is too large
 }
 
-// parseExport reads a small file that is no zip; its error is a Cause.
+// parseExport parses a small file that is not a zip archive. Its error is a [RejectReason].
 func parseExport(file []byte) (e exportBatch, err error) {
 	parts, err := contentline.Parse(file, maxBatchLines)
 	if err != nil {
 		return e, ReasonTooLarge
 	}
-	loose := &contentline.Component{Name: "VCALENDAR"} // for events that were copied out of theirs
+	loose := &contentline.Component{Name: "VCALENDAR"} // collects events that are outside any VCALENDAR
 	for _, p := range parts {
 		switch p.Name {
 		case "VCALENDAR":
@@ -60,7 +60,8 @@ func parseExport(file []byte) (e exportBatch, err error) {
 	return e, nil
 }
 
-// classifyRejectedFile tells why a file has nothing: a table has a line of three columns or more near its top, and no markup.
+// classifyRejectedFile determines why a file contains no entries. It assumes a spreadsheet if there
+// is no markup and one of the first lines is split into columns.
 func classifyRejectedFile(file []byte) RejectReason {
 	head := file[:min(len(file), 4<<10)]
 	text := strings.TrimSpace(charset.Detect(head).Decode(head))
@@ -83,7 +84,8 @@ func isZip(file []byte) bool {
 	return bytes.HasPrefix(file, []byte("PK\x03\x04")) || bytes.HasPrefix(file, []byte("PK\x05\x06"))
 }
 
-// importableZipFiles returns the calendars and cards of a zip, by their endings; its error is a Cause.
+// importableZipFiles returns the calendar and contact files in a zip archive, selected by
+// extension. Its error is a [RejectReason].
 func importableZipFiles(file *spoolFile) ([]*zip.File, error) {
 	metered := &limitedReaderAt{file, maxZipDirectoryBytes}
 	z, err := zip.NewReader(metered, file.size)
@@ -114,7 +116,7 @@ func importableZipFiles(file *spoolFile) ([]*zip.File, error) {
 	return all, nil
 }
 
-// limitedReaderAt fails once so many bytes were read.
+// limitedReaderAt fails after a limited number of bytes has been read.
 type limitedReaderAt struct {
 	io.ReaderAt
 	remaining int
@@ -127,9 +129,9 @@ func (m *limitedReaderAt) ReadAt(b []byte, at int64) (int, error) {
 	return m.ReaderAt.ReadAt(b, at)
 }
 
-// extractZipFile spools one file of a zip.
+// extractZipFile extracts one file of a zip archive to a temporary file.
 func (o *Organizer) extractZipFile(f *zip.File) (*spoolFile, error) {
-	if f.UncompressedSize64 > MaxImportBytes { // package zip gives no more than is announced
+	if f.UncompressedSize64 > MaxImportBytes { // package zip never returns more than the declared size
 		return nil, ReasonTooLarge
 	}
 	r, err := f.Open()
@@ -144,13 +146,14 @@ func (o *Organizer) extractZipFile(f *zip.File) (*spoolFile, error) {
 	return file, err
 }
 
-// spoolFile is a file that is being imported. It lies on disk without a name.
+// spoolFile is an unlinked temporary file that holds the data being imported.
 type spoolFile struct {
 	*os.File
 	size int64
 }
 
-// spoolToDisk copies up to MaxImportBytes bytes to disk. Its errors are ReasonTooLarge, space.ErrUploadTruncated and space.ErrFull.
+// spoolToDisk copies up to MaxImportBytes to a temporary file. It returns [ReasonTooLarge],
+// [space.ErrUploadTruncated] or [space.ErrFull] on failure.
 func (o *Organizer) spoolToDisk(r io.Reader) (*spoolFile, error) {
 	f, err := os.CreateTemp(o.TempDir, "import-*")
 	if err != nil {
@@ -175,9 +178,9 @@ func (o *Organizer) spoolToDisk(r io.Reader) (*spoolFile, error) {
 	return nil, err
 }
 
-// firstBytes returns the first bytes.
+// firstBytes returns the first 4 KiB of the file.
 func (s *spoolFile) firstBytes() []byte {
 	b := make([]byte, 4<<10)
-	n, _ := s.ReadAt(b, 0) // a later read meets the same error
+	n, _ := s.ReadAt(b, 0) // a later read reports the same error
 	return b[:n]
 }

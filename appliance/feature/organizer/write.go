@@ -9,10 +9,12 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// Preconditions are ETags that an item must have, and must not have; "*" is any.
+// Preconditions holds the ETags that an item must match and those that it must not match. The value
+// "*" matches any ETag.
 type Preconditions struct{ IfMatch, IfNoneMatch []string }
 
-// Put stores the bytes of one event or card as they are. Beside a Cause and the errors of package space it returns a *UIDError.
+// Put stores the bytes of one event or contact unchanged. Its error is a [RejectReason], a
+// *UIDConflictError, or an error from package space.
 func (o *Organizer) Put(ctx context.Context, files *space.FS, c Collection, name string, file []byte, cond Preconditions) (space.WriteResult, error) {
 	if !c.IsValidItemName(name) {
 		return space.WriteResult{}, space.ErrBadName
@@ -24,7 +26,8 @@ func (o *Organizer) Put(ctx context.Context, files *space.FS, c Collection, name
 	if err := o.checkPut(ctx, files, c, name, g.uid, cond); err != nil {
 		return space.WriteResult{}, err
 	}
-	// It is no record: a concurrent edit must stand beside it, and the history must keep their ancestor.
+	// The write is not a last-writer-wins record. A concurrent edit must become a conflict copy,
+	// and the version history must keep the common ancestor.
 	opt := space.PutOptions{WriteOptions: space.WriteOptions{IfMatch: cond.IfMatch}, IfNoneMatch: cond.IfNoneMatch, Size: int64(len(file)), RejectNameCollision: true}
 	if before, err := files.Stat(ctx, space.Join(c.Path, name)); err == nil {
 		opt.Props = nextVersionProps(before)
@@ -39,11 +42,12 @@ func (o *Organizer) Put(ctx context.Context, files *space.FS, c Collection, name
 	return a, nil
 }
 
-// checkPut judges the UID, behind the conditions that are known to fail: apps know what to do about those.
+// checkPut checks the UID of an item that is about to be written. It first reports preconditions
+// that are known to fail, because clients know how to handle those.
 func (o *Organizer) checkPut(ctx context.Context, files *space.FS, c Collection, name, uid string, cond Preconditions) error {
 	existing, _, err := o.readItem(ctx, files, c.Kind, space.Join(c.Path, name))
 	switch {
-	case errors.Is(err, space.ErrContentUnavailable): // new bytes mend it
+	case errors.Is(err, space.ErrContentUnavailable): // the new content repairs the unavailable file
 		return nil
 	case ignoreError(err, space.ErrNotFound) != nil:
 		return err
@@ -51,13 +55,14 @@ func (o *Organizer) checkPut(ctx context.Context, files *space.FS, c Collection,
 		return space.ErrPrecondition
 	case existing.uid() == uid:
 		return nil
-	case existing.uid() != "" && c.Kind == KindCalendar: // address books of phones give a card a UID of their own
+	case existing.uid() != "" && c.Kind == KindCalendar: // phone address books assign their own UID to a card
 		return &UIDConflictError{name}
 	}
 	return o.checkUIDUnused(ctx, files, c, uid, name)
 }
 
-// Remove removes an item, and the older files of its UID, which would else show in its place.
+// Remove deletes an item. It also deletes the older files with the same UID, which would otherwise
+// be listed in its place.
 func (o *Organizer) Remove(ctx context.Context, files *space.FS, c Collection, name string, ifMatch []string) (space.WriteResult, error) {
 	it, all, err := o.findItem(ctx, files, c, name)
 	if err != nil {
@@ -70,7 +75,7 @@ func (o *Organizer) Remove(ctx context.Context, files *space.FS, c Collection, n
 	return a, removeOlderDuplicates(ctx, files, it, all)
 }
 
-// findItem returns the item of a name, and all of its folder.
+// findItem returns the item with the given name, and all items in its folder.
 func (o *Organizer) findItem(ctx context.Context, files *space.FS, c Collection, name string) (Item, []Item, error) {
 	all, err := o.scanFolder(ctx, files, c)
 	if err != nil {
@@ -94,13 +99,14 @@ func removeOlderDuplicates(ctx context.Context, files *space.FS, it Item, all []
 	return nil
 }
 
-// ItemLocation is where an item is, or is to be.
+// ItemLocation is the collection and the name of an existing or future item.
 type ItemLocation struct {
 	Collection Collection
 	Name       string
 }
 
-// Move gives an item another place among the collections of its kind; its history goes with it.
+// Move renames an item or moves it to another collection of the same kind. The version history
+// moves with it.
 func (o *Organizer) Move(ctx context.Context, files *space.FS, from, to ItemLocation, opt space.MoveOptions) (space.WriteResult, error) {
 	if from.Collection.Kind != to.Collection.Kind || !to.Collection.IsValidItemName(to.Name) {
 		return space.WriteResult{}, space.ErrBadName

@@ -20,12 +20,13 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// storeWithShard is a space whose prints are in files.
+// storeWithShard is a store with a shard ID, so that the Library keeps its thumbnails in files.
 type storeWithShard struct{ *spacetest.Store }
 
 func (storeWithShard) Shard() ident.ShardID { return testShard }
 
-// newLargeLibrary returns a space of 50,000 photos in 180 folders, and a folder with their facts.
+// newLargeLibrary returns a space with 50,000 photos in 180 folders, and a folder that holds their
+// metadata.
 func newLargeLibrary(b *testing.B) (*testEnv, string) {
 	const n = 50_000
 	d, dir := newTestEnv(b), b.TempDir()
@@ -67,7 +68,8 @@ func heapMegabytes() float64 {
 	return float64(m.HeapAlloc) / 1e6
 }
 
-// runWithCPUTime runs a benchmark, and tells the processor's time, too: other programs do not change that.
+// runWithCPUTime runs a sub-benchmark and also reports its CPU time, which other processes do not
+// affect.
 func runWithCPUTime(b *testing.B, name string, fn func()) {
 	b.Run(name, func(b *testing.B) {
 		used := func() time.Duration {
@@ -117,7 +119,7 @@ func BenchmarkFiftyThousand(b *testing.B) {
 	runWithCPUTime(b, "a kept print", func() { d.Thumbnail(b.Context(), d.fs, path) })
 }
 
-// BenchmarkPrint makes that of 12 megapixels, in this process.
+// BenchmarkPrint generates the thumbnail of a 12-megapixel photo in this process.
 func BenchmarkPrint(b *testing.B) {
 	d := newTestEnv(b)
 	d.writeFile("/a.jpg", phototest.Photo{Width: 4000, Height: 3000, WithNoise: true}.JPEG())

@@ -8,14 +8,15 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// CopyThumbnail gives a file the print that one of another space has here, if their bytes are the same: what is
-// put into an album is seen at once, and its other holders get the print from this box.
+// CopyThumbnail gives the file dst the thumbnail that this box has for the file src of another
+// space, if both have the same content. A photo that is added to an album is then visible
+// immediately, and the album's other holders fetch the thumbnail from this box.
 func (l *Library) CopyThumbnail(ctx context.Context, from *space.FS, src string, to *space.FS, dst string) {
 	srcState, done := l.acquireSpace(from)
 	defer done()
 	srcFile, err := currentVersion(ctx, srcState, from, src)
 	if err != nil {
-		return // without a print of another it gets its own
+		return // dst gets its own thumbnail later
 	}
 	e, known := srcFile.thumbStore().Get(srcFile.Key)
 	jpeg := l.cachedThumbnail(srcFile)

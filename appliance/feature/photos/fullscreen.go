@@ -9,9 +9,9 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// FullScreenImage returns the picture of a photo for a whole screen, and has those of its neighbours
-// in the order made next. Callers must not change its bytes. After ErrNoThumbnail a browser may
-// still show the file itself.
+// FullScreenImage returns a screen-sized image of a photo, and schedules the images of its
+// neighbours in the timeline to be generated next. Callers must not modify the returned bytes.
+// After [ErrNoThumbnail], a browser may still be able to display the original file.
 func (l *Library) FullScreenImage(ctx context.Context, fs *space.FS, path string) ([]byte, error) {
 	c, done := l.acquireSpace(fs)
 	defer done()
@@ -22,7 +22,7 @@ func (l *Library) FullScreenImage(ctx context.Context, fs *space.FS, path string
 	jpeg, err := l.obtainFullScreen(ctx, j, l.scheduler.runForeground, true)
 	if err == nil {
 		select {
-		case <-l.prefetchQueue: // they have gone on
+		case <-l.prefetchQueue: // the user has moved on from the previous photo
 		default:
 		}
 		select {
@@ -33,11 +33,12 @@ func (l *Library) FullScreenImage(ctx context.Context, fs *space.FS, path string
 	return jpeg, err
 }
 
-// scheduleFunc is one of the methods of turns.
+// scheduleFunc is the type of the methods runForeground and runBackground of priorityScheduler.
 type scheduleFunc func(context.Context, imageKey, func(context.Context) error) error
 
-// obtainFullScreen makes the picture here if the bytes are here. Else it may ask a holder first, whose
-// answer is a twentieth of them.
+// obtainFullScreen returns the screen-sized image of a file version. It generates the image locally
+// if the content is on this box. Otherwise, if askHolders is true, it first asks a holder, whose
+// answer is about a twentieth of the size of the original.
 func (l *Library) obtainFullScreen(ctx context.Context, j fileVersion, schedule scheduleFunc, askHolders bool) (jpeg []byte, err error) {
 	if jpeg, ok := l.imageCache.get(j.cacheKey(true)); ok {
 		return jpeg, nil
@@ -75,7 +76,7 @@ func (l *Library) fetchFullScreen(ctx context.Context, j fileVersion) []byte {
 	return nil
 }
 
-// viewRequest is a photo that somebody looks at.
+// viewRequest identifies a photo that a user is viewing.
 type viewRequest struct {
 	fs   *space.FS
 	path string
@@ -83,15 +84,15 @@ type viewRequest struct {
 
 const priorityQueueSize = 256
 
-// prioritizeThumbnail has a print made before those of newer photos.
+// prioritizeThumbnail schedules a thumbnail to be generated ahead of those of newer photos.
 func (l *Library) prioritizeThumbnail(w viewRequest) {
 	select {
 	case l.priorityQueue <- w:
-	default: // its time will come
+	default: // the regular pass generates it later
 	}
 }
 
-// runPrefetcher makes what people will look at next, until ctx ends.
+// runPrefetcher generates the images that users are about to view, until ctx is done.
 func (l *Library) runPrefetcher(ctx context.Context) {
 	for {
 		var err error
@@ -122,7 +123,8 @@ func (l *Library) withFileVersion(ctx context.Context, w viewRequest, fn func(fi
 	return fn(j)
 }
 
-// prefetchNeighbours makes the screens of the next photo and of the one before, unless the person has gone on.
+// prefetchNeighbours generates the screen-sized images of the next and the previous photo, unless
+// the user has already moved on.
 func (l *Library) prefetchNeighbours(ctx context.Context, w viewRequest) error {
 	all, err := l.LoadTimeline(ctx, w.fs)
 	if err != nil {

@@ -17,18 +17,19 @@ import (
 const (
 	jpegQuality = 80
 
-	// Pictures that are decoded in this process are small.
-	maxUploadPixels   = 2048 * 2048 // pixels, from a browser
-	maxEmbeddedPixels = 640 * 480   // pixels, inside a photo
+	// Only small images are decoded in this process.
+	maxUploadPixels   = 2048 * 2048 // for a thumbnail uploaded by a browser
+	maxEmbeddedPixels = 640 * 480   // for a thumbnail embedded in a photo
 )
 
-// jpegDimensions returns the size of a JPEG, zeros if it is none.
+// jpegDimensions returns the dimensions of a JPEG image, or zeros if b is not a JPEG.
 func jpegDimensions(b []byte) (width, height int) {
 	c, _ := jpeg.DecodeConfig(bytes.NewReader(b))
 	return c.Width, c.Height
 }
 
-// decodeSmallJPEG returns nil for what is no JPEG, or has more than so many pixels.
+// decodeSmallJPEG decodes a JPEG image. It returns nil if b is not a JPEG or has more than
+// maxPixels pixels.
 func decodeSmallJPEG(b []byte, maxPixels int64) image.Image {
 	if w, h := jpegDimensions(b); w == 0 || h == 0 || int64(w)*int64(h) > maxPixels {
 		return nil
@@ -42,11 +43,12 @@ func decodeSmallJPEG(b []byte, maxPixels int64) image.Image {
 
 func encodeJPEG(img image.Image) []byte {
 	var b bytes.Buffer
-	jpeg.Encode(&b, img, &jpeg.Options{Quality: jpegQuality}) // into memory it never fails
+	jpeg.Encode(&b, img, &jpeg.Options{Quality: jpegQuality}) // encoding to memory never fails
 	return b.Bytes()
 }
 
-// fitToThumbnail makes a print of a small picture, which has one of the sizes of package preview.
+// fitToThumbnail scales an image from package thumbnail down to the thumbnail size, unless it
+// already fits.
 func fitToThumbnail(b []byte) ([]byte, error) {
 	if w, h := jpegDimensions(b); w <= MaxThumbnailWidth && h <= ThumbnailHeight {
 		return b, nil
@@ -54,7 +56,8 @@ func fitToThumbnail(b []byte) ([]byte, error) {
 	return reencodeAsThumbnail(b)
 }
 
-// reencodeAsThumbnail returns the pixels of a JPEG as a print, and nothing else of it.
+// reencodeAsThumbnail decodes a JPEG image and encodes it again at thumbnail size. Only the pixels
+// are preserved.
 func reencodeAsThumbnail(b []byte) ([]byte, error) {
 	img := decodeSmallJPEG(b, maxUploadPixels)
 	if img == nil || len(b) > maxUploadBytes {
@@ -67,8 +70,9 @@ func reencodeAsThumbnail(b []byte) ([]byte, error) {
 	return encodeJPEG(out), nil
 }
 
-// embeddedThumbnail returns the picture that a photo at this box has inside: upright, and without the
-// black bars that give it another shape. It is nil where there is none, or no print will follow.
+// embeddedThumbnail returns the thumbnail that is embedded in a photo stored on this box. The
+// result is rotated upright, and black bars that change its aspect ratio are cropped. It is nil if
+// the photo has no embedded thumbnail or if no final thumbnail can follow.
 func (j fileVersion) embeddedThumbnail(ctx context.Context) []byte {
 	if e, _ := j.thumbStore().Get(j.Key); e.State == thumbstore.StateUnavailable {
 		return nil
@@ -93,10 +97,10 @@ func (j fileVersion) embeddedThumbnail(ctx context.Context) []byte {
 	return encodeJPEG(orientAndCrop(img, resample.ExifOrientation(meta.Orientation), float64(meta.Width)/float64(meta.Height)))
 }
 
-// orientAndCrop turns a picture, and returns the middle of it that has a shape.
+// orientAndCrop applies an orientation to an image and crops the centre to the given aspect ratio.
 func orientAndCrop(img image.Image, orientation resample.Orientation, aspectRatio float64) image.Image {
 	w, h := float64(img.Bounds().Dx()), float64(img.Bounds().Dy())
-	m := f64.Aff3{1, 0, -w / 2, 0, 1, -h / 2} // about the middle
+	m := f64.Aff3{1, 0, -w / 2, 0, 1, -h / 2} // transform around the centre
 	if orientation.Transpose {
 		m, w, h = f64.Aff3{0, 1, -h / 2, 1, 0, -w / 2}, h, w
 	}

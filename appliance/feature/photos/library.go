@@ -1,6 +1,9 @@
-// Package photos puts the photos and films of a space into the order in which they were
-// taken, and has a small picture, a print, of each. All of it follows from the files, by the
-// same rules at every house: it can be thrown away. DESIGN.md says how it is kept and shared.
+// Package photos sorts the photos and videos of a space (a replicated file tree) into a timeline by
+// the time at which they were taken, and maintains a thumbnail for each. A holder is a box that
+// stores a replica of the space.
+//
+// Every house derives this data from the files by the same rules, so it can be discarded at any
+// time. DESIGN.md describes how it is stored and shared.
 package photos
 
 import (
@@ -24,65 +27,72 @@ import (
 )
 
 var (
-	// ErrNoThumbnail says that no box can make a picture of this version of a file: it is broken,
-	// too large, or of a kind that only a browser decodes (see Offer).
+	// ErrNoThumbnail means that no box can generate an image for this version of a file. The file
+	// is corrupt, too large, or in a format that only a browser can decode (see
+	// [Library.UploadThumbnail]).
 	ErrNoThumbnail = thumbnail.ErrNoThumbnail
-	// ErrInvalidUpload says that what was offered is no JPEG, or too large for a print.
+	// ErrInvalidUpload means that an uploaded thumbnail is not a JPEG or is too large.
 	ErrInvalidUpload = errors.New("not a small JPEG")
 )
 
-// SpaceLocator tells where the spaces are.
+// SpaceLocator reports which boxes hold each space.
 type SpaceLocator interface {
-	// LocalSpaces returns the spaces of which this box has a copy.
+	// LocalSpaces returns the spaces of which this box holds a replica.
 	LocalSpaces() ([]ident.ShardID, error)
-	// Holders returns the boxes that have a copy of a space.
+	// Holders returns the boxes that hold a replica of a space.
 	Holders(id ident.ShardID) []ident.BoxID
-	// ReadOnlyView returns a view of all that is in a space.
+	// ReadOnlyView returns a view of all files in a space.
 	ReadOnlyView(id ident.ShardID) *space.FS
-	// CircleChanged returns a channel that is closed when one of these may have changed.
+	// CircleChanged returns a channel that is closed when the results of the other methods may have
+	// changed.
 	CircleChanged() <-chan struct{}
 }
 
-// Config is what a Library works with. The zero Config is a box alone that keeps all in
-// memory, and does nothing ahead of time.
+// Config configures a [Library]. The zero value describes a standalone box that keeps everything in
+// memory and does no background work.
 type Config struct {
-	// Dir is the folder of the prints; "" keeps them in memory.
+	// Dir is the folder in which thumbnails are stored. If it is empty, they are kept in memory.
 	Dir string
-	// HasFreeSpace reports whether the disk has room for prints; nil means that it has.
+	// HasFreeSpace reports whether the disk has free space for thumbnails. If it is nil, the disk
+	// always has.
 	HasFreeSpace func() bool
-	// Generator decodes pictures; nil means a Maker of its own.
+	// Generator decodes and scales images. If it is nil, the Library creates its own.
 	Generator *thumbnail.Generator
-	// Circle has the spaces whose prints Run makes; nil means none, and then Order reads
-	// the facts of the photos that it does not know, for some seconds.
+	// Circle provides the spaces for which Run generates thumbnails. If it is nil, there are none,
+	// and LoadTimeline spends up to a few seconds reading the metadata of unknown photos.
 	Circle SpaceLocator
-	// Box is this one, and Net reaches the others. They go with Circle.
+	// Box is the ID of this box, and Net connects to the other boxes. Both are used together with
+	// Circle.
 	Box ident.BoxID
 	Net thumbsync.Network
-	// Now is the clock, in the zone of the house; nil means time.Now.
+	// Now returns the current time in the time zone of the house. If it is nil, time.Now is used.
 	Now func() time.Time
 	// Logger may be nil.
 	Logger *slog.Logger
 }
 
-// Library has the photos of all spaces. A box has one. It is safe for concurrent use.
-// Who may see a space may see its photos: every method goes through the caller's view.
+// Library manages the photos of all spaces. Each box has one Library. It is safe for concurrent
+// use.
+//
+// Every method reads through the caller's view of the space, so a user can see the photos of
+// exactly those spaces that they can read.
 type Library struct {
 	cfg           Config
 	scheduler     *priorityScheduler
 	imageCache    *lruImageCache
-	priorityQueue chan viewRequest // prints that somebody has looked for
-	prefetchQueue chan viewRequest // the last photo that somebody has on a screen
+	priorityQueue chan viewRequest // thumbnails that a user has requested
+	prefetchQueue chan viewRequest // the photo that was most recently shown full screen
 
-	scanSem   chan struct{} // full while a space is looked through ahead of time
-	uploadSem chan struct{} // full while what a browser drew is decoded
+	scanSem   chan struct{} // semaphore held while a space is scanned in the background
+	uploadSem chan struct{} // semaphore held while an uploaded thumbnail is decoded
 
-	mu        sync.Mutex // guards what follows
+	mu        sync.Mutex // guards the fields below
 	spaces    map[space.Identity]*spaceState
 	generated int
-	closed    bool // Run has ended, and the folder is no longer this library's
+	closed    bool // Run has returned, so Config.Dir must not be used
 }
 
-// New returns a Library. It works without Run, but does nothing ahead of time.
+// New returns a Library. The Library works without Run, but then does no background work.
 func New(cfg Config) *Library {
 	if cfg.Generator == nil {
 		cfg.Generator = thumbnail.New(thumbnail.Config{})
@@ -104,34 +114,35 @@ func New(cfg Config) *Library {
 	return l
 }
 
-// GeneratedCount counts the prints that this box has decoded itself since it started.
+// GeneratedCount returns the number of thumbnails that this box has generated itself, or failed to
+// decode, since it started.
 func (l *Library) GeneratedCount() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.generated
 }
 
-// idleTimeout is how long the order of a space stays in memory when nothing needs it.
+// idleTimeout is how long the timeline of an unused space stays in memory.
 const idleTimeout = time.Hour
 
-// spaceState is what is in memory of one space.
+// spaceState is the in-memory state of one space.
 type spaceState struct {
 	id         space.Identity
-	hasReplica bool                     // this box has a copy; else the shelf is in memory, and has no prints
-	thumbStore func() *thumbstore.Store // read at the first call
+	hasReplica bool                     // if false, the store is in memory and has no thumbnails
+	thumbStore func() *thumbstore.Store // opens the store on the first call
 
 	refCount  int         // guarded by Library.mu
-	idleTimer *time.Timer // likewise
+	idleTimer *time.Timer // guarded by Library.mu
 
-	timelineSem         chan struct{} // full while what follows is used
+	timelineSem         chan struct{} // semaphore that guards the fields below
 	tree                *timeline.Tree
-	treeReadAt          time.Time // when the tree was
+	treeReadAt          time.Time // when tree was read
 	cachedTimeline      *Timeline
-	storeChangeCount    uint64    // the changes of the shelf that the order has
-	metadataRequestedAt time.Time // for the facts that the order lacks
+	storeChangeCount    uint64    // the store's change count when the timeline was built
+	metadataRequestedAt time.Time // when missing metadata was last requested
 }
 
-// acquireSpace returns the collection of a space, which stays until done is called.
+// acquireSpace returns the state of a space and keeps it in memory until done is called.
 func (l *Library) acquireSpace(fs *space.FS) (c *spaceState, done func()) {
 	id := fs.Identity()
 	hasReplica := l.cfg.Circle == nil || slices.Contains(l.cfg.Circle.Holders(id.Shard), l.cfg.Box)
@@ -151,7 +162,8 @@ func (l *Library) acquireSpace(fs *space.FS) (c *spaceState, done func()) {
 	}
 }
 
-// newSpaceState reads nothing yet. mu is held.
+// newSpaceState creates the state of a space without reading anything from disk. The caller must
+// hold mu.
 func (l *Library) newSpaceState(id space.Identity, hasReplica bool) *spaceState {
 	var storeConfig thumbstore.Config
 	if hasReplica && id.Shard != 0 && l.cfg.Dir != "" && !l.closed {
@@ -169,7 +181,8 @@ func (l *Library) newSpaceState(id space.Identity, hasReplica bool) *spaceState 
 	return c
 }
 
-// evictSpace forgets a collection, which may be nil. mu is held.
+// evictSpace closes and discards the state of a space. It does nothing if c is nil. The caller must
+// hold mu.
 func (l *Library) evictSpace(c *spaceState) {
 	if c != nil && l.spaces[c.id] == c {
 		c.idleTimer.Stop()
@@ -178,7 +191,8 @@ func (l *Library) evictSpace(c *spaceState) {
 	}
 }
 
-// SetFavourite gives a photo its heart, the star of phones, or takes it from the photo and all its copies.
+// SetFavourite marks a photo as a favourite, or removes the mark from the photo and all of its
+// duplicates. The web pages show the mark as a heart, and phones show it as a star.
 func (l *Library) SetFavourite(ctx context.Context, fs *space.FS, path string, favourite bool) error {
 	paths, value := []string{path}, []byte("\n1")
 	if !favourite {
@@ -196,8 +210,8 @@ func (l *Library) SetFavourite(ctx context.Context, fs *space.FS, path string, f
 	return nil
 }
 
-// SetDateTaken says when a photo was taken: the clock that when shows in its own zone. The zero
-// time takes back what was said. The file's bytes stay as they are.
+// SetDateTaken sets the time at which a photo was taken to the wall-clock time of when in its own
+// zone. The zero time removes a date that was set earlier. The content of the file is not changed.
 func (l *Library) SetDateTaken(ctx context.Context, fs *space.FS, path string, when time.Time) error {
 	var value []byte
 	if !when.IsZero() {

@@ -18,7 +18,7 @@ import (
 	"redhen/appliance/media/phototest"
 )
 
-// testEnv is a library with one space.
+// testEnv is a Library with a single space.
 type testEnv struct {
 	*photos.Library
 	t     testing.TB

@@ -14,7 +14,7 @@ import (
 	"redhen/provision/ident"
 )
 
-// otherHolders returns the other boxes that have a copy of a space.
+// otherHolders returns the other boxes that hold a replica of the space.
 func (l *Library) otherHolders(c *spaceState) []ident.BoxID {
 	if l.cfg.Circle == nil || l.cfg.Net == nil {
 		return nil
@@ -22,8 +22,9 @@ func (l *Library) otherHolders(c *spaceState) []ident.BoxID {
 	return slices.DeleteFunc(slices.Clone(l.cfg.Circle.Holders(c.id.Shard)), func(b ident.BoxID) bool { return b == l.cfg.Box })
 }
 
-// generatorOrder returns the boxes that may make a print, in an order that is the same at each of
-// them: the one that took the file, then the others, which share the work by the key.
+// generatorOrder returns the boxes that may generate a thumbnail, in an order that is the same on
+// every box. The box that received the file comes first. The others follow, rotated by the file's
+// key so that they share the work.
 func (l *Library) generatorOrder(j fileVersion, uploadBox ident.BoxID) []ident.BoxID {
 	boxes := l.otherHolders(j.spaceState)
 	if j.hasReplica {
@@ -44,8 +45,9 @@ func (l *Library) generatorOrder(j fileVersion, uploadBox ident.BoxID) []ident.B
 	return boxes
 }
 
-// obtainThumbnail returns a print from the first of its makers that has it or can make it. Somebody
-// who waits does not wait for another house to decode what is at this box.
+// obtainThumbnail returns a thumbnail from the first box, in generatorOrder, that has it or can
+// generate it. If a user is waiting and the file is stored on this box, it does not wait for
+// another house to decode the file.
 func (l *Library) obtainThumbnail(ctx context.Context, j fileVersion, want thumbsync.Operation) ([]byte, error) {
 	if jpeg := l.cachedThumbnail(j); jpeg != nil {
 		return jpeg, nil
@@ -61,9 +63,9 @@ func (l *Library) obtainThumbnail(ctx context.Context, j fileVersion, want thumb
 	if want == thumbsync.OpGenerateUrgently && (undecodable || j.hasReplica && isLocal) {
 		quick, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
-		l.fetchFromHolders(quick, j.spaceState, []timeline.File{j.File}, thumbsync.OpGetThumbnails) // a browser may have drawn it there
+		l.fetchFromHolders(quick, j.spaceState, []timeline.File{j.File}, thumbsync.OpGetThumbnails) // a browser may have uploaded one there
 		generators = []ident.BoxID{l.cfg.Box}
-	} else if want == thumbsync.OpGenerateUrgently && j.hasReplica { // its own turn costs the whole file
+	} else if want == thumbsync.OpGenerateUrgently && j.hasReplica { // this box goes last because it must fetch the entire file
 		generators = append(slices.DeleteFunc(generators, func(b ident.BoxID) bool { return b == l.cfg.Box }), l.cfg.Box)
 	}
 	if jpeg := l.cachedThumbnail(j); jpeg != nil {
@@ -74,6 +76,8 @@ func (l *Library) obtainThumbnail(ctx context.Context, j fileVersion, want thumb
 	return l.tryGenerators(ctx, j, generators, want, info.Size)
 }
 
+// tryGenerators tries the given boxes in order until one returns the thumbnail or reports that none
+// can be generated.
 func (l *Library) tryGenerators(ctx context.Context, j fileVersion, generators []ident.BoxID, want thumbsync.Operation, size int64) (jpeg []byte, err error) {
 	err = space.ErrContentUnavailable
 	for _, box := range generators {
@@ -92,7 +96,7 @@ func (l *Library) tryGenerators(ctx context.Context, j fileVersion, generators [
 	return nil, err
 }
 
-// requestVersion asks a box about one version.
+// requestVersion sends a request about one file version to a box.
 func (l *Library) requestVersion(ctx context.Context, box ident.BoxID, j fileVersion, want thumbsync.Operation) (item thumbsync.ResponseItem, ok bool) {
 	l.sendRequest(ctx, box, thumbsync.Request{Op: want, Space: j.id.Shard, Keys: []thumbstore.Key{j.Key}, Path: j.Path}, func(got thumbsync.ResponseItem) {
 		item, ok = got, got.Key == j.Key
@@ -100,7 +104,8 @@ func (l *Library) requestVersion(ctx context.Context, box ident.BoxID, j fileVer
 	return item, ok
 }
 
-// sendRequest reports whether the box answered. One that is away, or of an older release, does not.
+// sendRequest sends a request to a box and reports whether the box answered. A box that is offline
+// or runs an older release does not answer.
 func (l *Library) sendRequest(ctx context.Context, box ident.BoxID, call thumbsync.Request, each func(thumbsync.ResponseItem)) bool {
 	err := thumbsync.SendRequest(ctx, l.cfg.Net, box, call, each)
 	if err != nil {
@@ -109,7 +114,8 @@ func (l *Library) sendRequest(ctx context.Context, box ident.BoxID, call thumbsy
 	return err == nil
 }
 
-// fetchFromHolders takes what other boxes have of some files: their entries, or their prints.
+// fetchFromHolders fetches the metadata or the thumbnails that the other holders have for the given
+// files.
 func (l *Library) fetchFromHolders(ctx context.Context, c *spaceState, files []timeline.File, want thumbsync.Operation) {
 	missing := map[thumbstore.Key]bool{}
 	for _, f := range files {
@@ -138,7 +144,8 @@ func (l *Library) fetchFromHolders(ctx context.Context, c *spaceState, files []t
 	}
 }
 
-// broadcastThumbnail gives the other holders a print that a browser drew. One that is away asks when somebody looks for it.
+// broadcastThumbnail sends a thumbnail that a browser uploaded to the other holders. A holder that
+// is offline requests the thumbnail later, when a user views the photo.
 func (l *Library) broadcastThumbnail(ctx context.Context, j fileVersion, jpeg []byte) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
@@ -150,7 +157,8 @@ func (l *Library) broadcastThumbnail(ctx context.Context, j fileVersion, jpeg []
 	all.Wait()
 }
 
-// handleRequest answers another box about a space that is held here. It never asks a third one.
+// handleRequest answers another box's request about a space that this box holds. It never forwards
+// the request to a third box.
 func (l *Library) handleRequest(ctx context.Context, call thumbsync.Request, send func(thumbsync.ResponseItem) error) {
 	if l.cfg.Circle == nil || !slices.Contains(l.cfg.Circle.Holders(call.Space), l.cfg.Box) {
 		return
@@ -175,7 +183,8 @@ func (l *Library) handleRequest(ctx context.Context, call thumbsync.Request, sen
 	}
 }
 
-// handleVersionRequest says nothing where the bytes of the version are not here: another box has them.
+// handleVersionRequest answers a request about one file version. It sends nothing if the content of
+// that version is not on this box, because another box has it.
 func (l *Library) handleVersionRequest(ctx context.Context, j fileVersion, call thumbsync.Request, send func(thumbsync.ResponseItem) error) {
 	e, err := l.loadMetadata(ctx, j)
 	if err != nil {
@@ -185,10 +194,10 @@ func (l *Library) handleVersionRequest(ctx context.Context, j fileVersion, call 
 	switch call.Op {
 	case thumbsync.OpGenerate, thumbsync.OpGenerateUrgently:
 		if jpeg = l.cachedThumbnail(j); jpeg == nil {
-			jpeg, _ = l.generateLocally(ctx, j, call.Op) // the entry tells that there is none
+			jpeg, _ = l.generateLocally(ctx, j, call.Op) // the entry reports that there is no thumbnail
 		}
 	case thumbsync.OpGenerateFullScreen:
-		jpeg, _ = l.obtainFullScreen(ctx, j, l.scheduler.runForeground, false) // the caller tries itself then
+		jpeg, _ = l.obtainFullScreen(ctx, j, l.scheduler.runForeground, false) // on failure, the caller tries to generate it itself
 	case thumbsync.OpStoreThumbnail:
 		if call.JPEG != nil {
 			l.storeThumbnail(j, e, call.JPEG)
@@ -197,7 +206,7 @@ func (l *Library) handleVersionRequest(ctx context.Context, j fileVersion, call 
 		return
 	}
 	if e, _ = j.thumbStore().Get(j.Key); jpeg != nil && call.Op != thumbsync.OpGenerateFullScreen {
-		e.State = thumbstore.StateGenerated // though a full disk has not kept it
+		e.State = thumbstore.StateGenerated // even if a full disk prevented storing it
 	}
 	send(thumbsync.ResponseItem{Key: j.Key, Entry: e, JPEG: jpeg})
 }

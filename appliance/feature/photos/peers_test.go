@@ -29,7 +29,8 @@ import (
 
 const testShard ident.ShardID = 7
 
-// testCluster is boxes around one space. The one called spacetest.BoxID has taken all its files.
+// testCluster is a group of boxes that share one space. All files were uploaded to the box named
+// [spacetest.BoxID].
 type testCluster struct {
 	*testEnv
 	mesh *transport.MemNetwork
@@ -67,14 +68,14 @@ func (s *testCluster) CircleChanged() <-chan struct{} {
 	return s.circleChanged
 }
 
-// addPhotos puts n, each a day newer than the one before.
+// addPhotos adds n photos, each one day newer than the previous one.
 func (s *testCluster) addPhotos(n int) {
 	for i := range n {
 		s.writeFile(fmt.Sprintf("/p/%d.jpg", i), append(phototest.Photo{Seed: i, TakenAt: dateUTC(2020, 1, 1+i)}.JPEG(), make([]byte, manifest.MaxInlineSize)...))
 	}
 }
 
-// testBox is a library, and the space as that has it.
+// testBox is a Library together with its box's view of the space.
 type testBox struct {
 	*testEnv
 	*testCluster
@@ -82,7 +83,7 @@ type testBox struct {
 	id                      ident.BoxID
 	dir                     string
 	diskFull                atomic.Bool
-	statCalls, contentReads atomic.Int64 // at names, and of bytes
+	statCalls, contentReads atomic.Int64 // calls to Stat, and reads of content
 	stop                    func()
 }
 
@@ -150,7 +151,7 @@ func (b *testBox) hasOnDisk(jpeg []byte) bool {
 
 func TestRun_HoldersShareWorkOfOfflineOrOldBox(t *testing.T) {
 	withTestCluster(t, []ident.BoxID{spacetest.BoxID, "away", "mill", "hill"}, func(t *testing.T, s *testCluster) {
-		s.mesh.Join(spacetest.BoxID) // it offers nothing
+		s.mesh.Join(spacetest.BoxID) // this box has no thumbnail service
 		s.addPhotos(24)
 		mill, hill := s.startBox("mill"), s.startBox("hill")
 		time.Sleep(time.Minute)
@@ -175,7 +176,7 @@ func TestLibrary_NonHolderAndNewHolderReadNoPhotos(t *testing.T) {
 			}
 		}
 		mustDecodeJPEG(t, must(guest.FullScreenImage(t.Context(), guest.fs, "/p/3.jpg")))
-		time.Sleep(time.Minute) // for its neighbours
+		time.Sleep(time.Minute) // let the neighbours be prefetched
 		if files, _ := os.ReadDir(guest.dir); len(files) > 0 {
 			t.Errorf("without a copy it keeps %v", files)
 		}
@@ -265,7 +266,8 @@ func TestThumbnail_ServedOnFullDiskAndStoredLater(t *testing.T) {
 func TestThumbnail_FallsBackToEmbeddedThumbnail(t *testing.T) {
 	withTestCluster(t, []ident.BoxID{"mill"}, func(t *testing.T, s *testCluster) {
 		mill := s.startBox("mill")
-		// Where the white quarter is, from the left and from the top, when the picture stands upright.
+		// The map gives, for each orientation, the position of the white quarter of the upright
+		// image, from the left and from the top.
 		for orientation, white := range map[int]image.Point{1: {1, 1}, 2: {3, 1}, 3: {3, 3}, 4: {1, 3}, 5: {1, 1}, 6: {3, 1}, 7: {3, 3}, 8: {1, 3}} {
 			path := fmt.Sprintf("/%d.jpg", orientation)
 			s.writeFile(path, phototest.Photo{Width: 300, Height: 200, Orientation: orientation, WithThumbnail: true}.JPEG())
@@ -278,7 +280,7 @@ func TestThumbnail_FallsBackToEmbeddedThumbnail(t *testing.T) {
 				if final != want || red < 0xf000 || (size.X < size.Y) != (orientation >= 5) || 100*max(size.X, size.Y)/min(size.X, size.Y) != 150 {
 					t.Errorf("turn %d, final %v: %v, red %x", orientation, final, size, red)
 				}
-				synctest.Wait() // who has looked does not wait for the next round
+				synctest.Wait() // a requested thumbnail does not wait for the next pass
 			}
 		}
 	})

@@ -14,8 +14,9 @@ import (
 	"redhen/provision/ident"
 )
 
-// Run makes and fetches the prints of the spaces that are held here, and the pictures that
-// people will look at next, until ctx ends. While nothing changes it does nothing.
+// Run generates and fetches the thumbnails of the spaces that this box holds, and prefetches the
+// images that users are likely to view next. It returns when ctx is done. It is idle while nothing
+// changes.
 func (l *Library) Run(ctx context.Context) error {
 	var all sync.WaitGroup
 	defer l.closeAllSpaces()
@@ -40,11 +41,12 @@ func (l *Library) Run(ctx context.Context) error {
 	return nil
 }
 
-// reconcileWorkers has each held space tended, and no other; tended has what ends that, and waits.
+// reconcileWorkers ensures that exactly the spaces that this box holds have a worker. The map
+// workers holds a function for each space that stops its worker and waits for it.
 func (l *Library) reconcileWorkers(ctx context.Context, workers map[ident.ShardID]func()) {
 	held, err := l.cfg.Circle.LocalSpaces()
 	if err != nil {
-		return // it is not known now
+		return // the held spaces are currently unknown
 	}
 	for id, stopWorker := range workers {
 		if !slices.Contains(held, id) {
@@ -63,9 +65,9 @@ func (l *Library) reconcileWorkers(ctx context.Context, workers map[ident.ShardI
 	l.removeStaleStores(held)
 }
 
-// removeStaleStores removes the prints of spaces that are held no more.
+// removeStaleStores deletes the thumbnail files of spaces that this box no longer holds.
 func (l *Library) removeStaleStores(held []ident.ShardID) {
-	files, _ := os.ReadDir(l.cfg.Dir) // there may be none
+	files, _ := os.ReadDir(l.cfg.Dir) // the folder may not exist
 	for _, f := range files {
 		name, _, _ := strings.Cut(f.Name(), ".")
 		id, err := ident.ParseShardID(name)
@@ -91,16 +93,17 @@ func (l *Library) closeAllSpaces() {
 }
 
 const (
-	debounceDelay   = 2 * time.Second  // after a change: more may come
-	rescanInterval  = 30 * time.Second // in long work, for newer photos
-	scanPauseFactor = 10               // it pauses so many times as long as it took to find what to do
+	debounceDelay   = 2 * time.Second  // delay after a change, because more may follow
+	rescanInterval  = 30 * time.Second // how soon a long pass restarts to pick up newer photos
+	scanPauseFactor = 10               // the pause between passes, as a multiple of the scan time
 
-	minRetryDelay = time.Minute // after an error; it doubles
+	minRetryDelay = time.Minute // after an error; doubles with each failure
 	maxRetryDelay = 6 * time.Hour
 )
 
-// maintainSpace keeps the prints of one space up with it, until ctx ends. News wake it, too: a copy
-// that is yet to be made here tells of no change.
+// maintainSpace keeps the thumbnails of one space up to date until ctx is done. Changes of the
+// circle state also wake it, because a replica that has not been created on this box yet reports no
+// changes.
 func (l *Library) maintainSpace(ctx context.Context, fs *space.FS) {
 	var last syncPass
 	for wait, retryDelay := debounceDelay, minRetryDelay; sleepContext(ctx, wait); {
@@ -126,7 +129,7 @@ func (l *Library) maintainSpace(ctx context.Context, fs *space.FS) {
 	}
 }
 
-// sleepContext reports whether ctx has lasted for so long.
+// sleepContext waits for d. It returns false if ctx is done first.
 func sleepContext(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()

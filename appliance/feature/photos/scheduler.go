@@ -10,6 +10,7 @@ import (
 	"redhen/appliance/files/space"
 )
 
+// acquireSem acquires a channel semaphore, or returns the error of ctx.
 func acquireSem(ctx context.Context, sem chan<- struct{}) error {
 	select {
 	case sem <- struct{}{}:
@@ -21,25 +22,26 @@ func acquireSem(ctx context.Context, sem chan<- struct{}) error {
 
 func releaseSem(sem <-chan struct{}) { <-sem }
 
-// imageKey names one that is made of a version.
+// imageKey identifies an image that is generated from a file version.
 type imageKey struct {
 	space      space.Identity
 	key        thumbstore.Key
-	fullScreen bool // else its print
+	fullScreen bool // false for the thumbnail
 }
 
-// errPreempted ends what is done ahead of time, for somebody who waits.
+// errPreempted cancels background work in favour of work for which a user is waiting.
 var errPreempted = errors.New("gave way")
 
-// priorityScheduler lets work that nobody waits for run one at a time, and only while nobody waits for other.
+// priorityScheduler runs background work one task at a time, and only while no foreground work
+// (work for which a user is waiting) is running.
 type priorityScheduler struct {
-	backgroundSem chan struct{} // full while such work runs, or is the next
+	backgroundSem chan struct{} // semaphore held by the current or next background task
 
-	mu               sync.Mutex // guards what follows
+	mu               sync.Mutex // guards the fields below
 	foregroundCount  int
-	foregroundIdle   chan struct{} // closed while waiting is zero
+	foregroundIdle   chan struct{} // closed while foregroundCount is zero
 	backgroundImage  imageKey
-	cancelBackground context.CancelCauseFunc // of running; nil: nothing runs
+	cancelBackground context.CancelCauseFunc // cancels the background task; nil if none is running
 }
 
 func newPriorityScheduler() *priorityScheduler {
@@ -48,7 +50,8 @@ func newPriorityScheduler() *priorityScheduler {
 	return t
 }
 
-// runForeground runs work for somebody who waits. Other work ends for it, unless that makes the same picture.
+// runForeground immediately runs work for which a user is waiting. It cancels the running
+// background task, unless that task generates the same image.
 func (t *priorityScheduler) runForeground(ctx context.Context, p imageKey, work func(context.Context) error) error {
 	t.mu.Lock()
 	if t.foregroundCount++; t.foregroundCount == 1 {
@@ -68,7 +71,7 @@ func (t *priorityScheduler) runForeground(ctx context.Context, p imageKey, work 
 	return work(ctx)
 }
 
-// runBackground runs work when there is time, and again if it had to give way.
+// runBackground runs work when there is no foreground work, and restarts it if it is preempted.
 func (t *priorityScheduler) runBackground(ctx context.Context, p imageKey, work func(context.Context) error) error {
 	if err := acquireSem(ctx, t.backgroundSem); err != nil {
 		return err
@@ -89,7 +92,8 @@ func (t *priorityScheduler) runBackground(ctx context.Context, p imageKey, work 
 	}
 }
 
-// waitForIdle waits until nobody does.
+// waitForIdle waits until there is no foreground work, and then registers p as the running
+// background task.
 func (t *priorityScheduler) waitForIdle(ctx context.Context, p imageKey, stop context.CancelCauseFunc) error {
 	for ctx.Err() == nil {
 		t.mu.Lock()
@@ -109,17 +113,17 @@ func (t *priorityScheduler) waitForIdle(ctx context.Context, p imageKey, stop co
 	return ctx.Err()
 }
 
-// What the pictures that are on no shelf may take of the memory.
+// Limits of the in-memory image cache.
 const (
 	maxImageCacheBytes   = 8 << 20
 	maxImageCacheEntries = 1024
 )
 
-// lruImageCache keeps the last pictures that are on no shelf: those of screens, and the prints of
-// spaces that are elsewhere.
+// lruImageCache is an LRU cache for images that are not in a thumbnail store: full-screen images,
+// and the thumbnails of spaces that this box does not hold.
 type lruImageCache struct {
 	mu         sync.Mutex
-	entries    []cachedImage // the last one used is the last
+	entries    []cachedImage // most recently used last
 	totalBytes int
 }
 

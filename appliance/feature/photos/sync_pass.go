@@ -14,13 +14,13 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// syncPass is one look at a space, and the work that it showed.
+// syncPass is one scan of a space together with the background work that the scan found.
 type syncPass struct {
-	changed      <-chan struct{} // closed when the space is no longer as it was at the look
-	digest       catalog.Digest  // of the space
+	changed      <-chan struct{} // closed when the space changes after the scan
+	digest       catalog.Digest  // digest of the space's root folder
 	startedAt    time.Time
-	scanDuration time.Duration // how long the look took
-	complete     bool          // nothing was left to do, or to wipe later
+	scanDuration time.Duration // how long the scan took
+	complete     bool          // nothing is left to do now or to erase later
 }
 
 var (
@@ -28,14 +28,15 @@ var (
 	errNoFreeSpace  = errors.New("no room for prints")
 )
 
-// Files of which other boxes are asked at once.
+// The number of files that are requested from other boxes in one batch.
 const (
 	metadataBatchSize  = 500
 	thumbnailBatchSize = 32
 )
 
-// SyncNow does now what Run does in time: it reads the facts of all photos of a space that is
-// held here, gets their prints, and wipes those of what was removed for good.
+// SyncNow immediately does the work that Run does in the background for a space that this box
+// holds. It reads the metadata of all photos, obtains their thumbnails, and erases the thumbnails
+// of permanently deleted files.
 func (l *Library) SyncNow(ctx context.Context, fs *space.FS) error {
 	for {
 		if _, err := l.runSyncPass(ctx, fs, syncPass{}); !errors.Is(err, errRescanNeeded) {
@@ -44,6 +45,8 @@ func (l *Library) SyncNow(ctx context.Context, fs *space.FS) error {
 	}
 }
 
+// runSyncPass performs one pass over a space. It does nothing if the last pass was complete and the
+// space has not changed since.
 func (l *Library) runSyncPass(ctx context.Context, fs *space.FS, last syncPass) (r syncPass, err error) {
 	r = syncPass{changed: fs.Changed(), startedAt: time.Now()}
 	top, err := fs.Stat(ctx, "/")
@@ -66,7 +69,7 @@ func (l *Library) runSyncPass(ctx context.Context, fs *space.FS, last syncPass) 
 	if err := l.loadAllMetadata(ctx, c, fs, all, r); err != nil {
 		return r, err
 	}
-	if all, _, err = l.refreshTimeline(ctx, c, fs, false); err != nil { // the facts have told what is newest, and what is a copy
+	if all, _, err = l.refreshTimeline(ctx, c, fs, false); err != nil { // the metadata has revealed the true order and the duplicates
 		return r, err
 	}
 	failed, err := l.obtainAllThumbnails(ctx, c, fs, all, r)
@@ -74,7 +77,8 @@ func (l *Library) runSyncPass(ctx context.Context, fs *space.FS, last syncPass) 
 	return r, err
 }
 
-// scanSpace returns the order, and sweeps the shelf by it. Spaces take turns: at a start all are read.
+// scanSpace returns the timeline and erases obsolete thumbnails from the store. Only one space is
+// scanned at a time, because all spaces are read at startup.
 func (l *Library) scanSpace(ctx context.Context, c *spaceState, fs *space.FS, r *syncPass) (all *Timeline, retained int, err error) {
 	if err := acquireSem(ctx, l.scanSem); err != nil {
 		return nil, 0, err
@@ -97,7 +101,8 @@ func (l *Library) scanSpace(ctx context.Context, c *spaceState, fs *space.FS, r 
 	return all, retained, nil
 }
 
-// checkInterrupted says why the work of a round ends here.
+// checkInterrupted returns an error if the pass should stop, because ctx is done or because the
+// space has changed and is due for a new scan.
 func (r syncPass) checkInterrupted(ctx context.Context) error {
 	select {
 	case <-r.changed:
@@ -109,13 +114,14 @@ func (r syncPass) checkInterrupted(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// loadAllMetadata gets the facts that an order lacked: from other boxes, else from the bytes.
+// loadAllMetadata loads the metadata that a timeline lacks, from other boxes if possible and
+// otherwise from the files.
 func (l *Library) loadAllMetadata(ctx context.Context, c *spaceState, fs *space.FS, all *Timeline, r syncPass) error {
 	return forEachBatch(all.FilesWithoutMetadata(), metadataBatchSize, func(files []timeline.File) error {
 		l.fetchFromHolders(ctx, c, files, thumbsync.OpGetMetadata)
 		for _, f := range files {
 			j := fileVersion{c, f, fs}
-			l.scheduler.runBackground(ctx, j.cacheKey(false), func(ctx context.Context) error { // what cannot be read is tried at the next change
+			l.scheduler.runBackground(ctx, j.cacheKey(false), func(ctx context.Context) error { // an unreadable file is retried after the next change
 				_, err := l.loadMetadata(ctx, j)
 				return err
 			})
@@ -127,7 +133,8 @@ func (l *Library) loadAllMetadata(ctx context.Context, c *spaceState, fs *space.
 	})
 }
 
-// obtainAllThumbnails gets the prints that an order lacked, and counts those that it could not.
+// obtainAllThumbnails obtains the thumbnails that a timeline lacks, and returns the number that it
+// could not obtain.
 func (l *Library) obtainAllThumbnails(ctx context.Context, c *spaceState, fs *space.FS, all *Timeline, r syncPass) (failed int, err error) {
 	wanted := func(yield func(timeline.File) bool) {
 		for f, size := range all.FilesWithoutThumbnail() {
@@ -146,7 +153,7 @@ func (l *Library) obtainAllThumbnails(ctx context.Context, c *spaceState, fs *sp
 			}
 			j := fileVersion{c, f, fs}
 			jpeg, err := l.obtainThumbnail(ctx, j, thumbsync.OpGenerate)
-			if e, _ := c.thumbStore().Get(f.Key); err == nil && e.State != thumbstore.StateGenerated { // it waited in memory for room
+			if e, _ := c.thumbStore().Get(f.Key); err == nil && e.State != thumbstore.StateGenerated { // it was held in memory while the disk was full
 				l.storeThumbnail(j, e, jpeg)
 			} else if err != nil && !errors.Is(err, ErrNoThumbnail) {
 				failed++
@@ -160,7 +167,7 @@ func (l *Library) obtainAllThumbnails(ctx context.Context, c *spaceState, fs *sp
 	return failed, err
 }
 
-// forEachBatch calls fn with n files at a time, until it fails.
+// forEachBatch calls fn with batches of up to n files, and stops at the first error.
 func forEachBatch(files func(func(timeline.File) bool), n int, fn func([]timeline.File) error) error {
 	var batch []timeline.File
 	for f := range files {
@@ -177,8 +184,9 @@ func forEachBatch(files func(func(timeline.File) bool), n int, fn func([]timelin
 	return fn(batch)
 }
 
-// sweepThumbnails wipes the prints of what is not in a tree, and cannot come back. Nothing tells what is
-// in a removed folder: a version may be if it was missed within a day of when that was removed.
+// sweepThumbnails erases the thumbnails of versions that are neither in the tree nor restorable
+// from the trash. The contents of a deleted folder are unknown. A version is therefore assumed to
+// be in such a folder if it went missing within a day of the folder's deletion.
 func (l *Library) sweepThumbnails(ctx context.Context, c *spaceState, fs *space.FS, tree *timeline.Tree, changed <-chan struct{}) (retained int, err error) {
 	keys := tree.Keys()
 	inTree := func(key thumbstore.Key) bool {
@@ -192,17 +200,17 @@ func (l *Library) sweepThumbnails(ctx context.Context, c *spaceState, fs *space.
 		}
 	}
 	select {
-	case <-changed: // what came or moved meanwhile only seems to be missing
+	case <-changed: // files added or moved meanwhile only appear to be missing
 		return 1, nil
 	default:
 		return c.thumbStore().Sweep(l.cfg.Now(), inTree, trashed.mayContain), nil
 	}
 }
 
-// trashIndex is what can come back.
+// trashIndex describes the files and folders that can be restored from the trash.
 type trashIndex struct {
 	files               map[thumbstore.Key]bool
-	folderDeletionTimes []time.Time // when each was removed
+	folderDeletionTimes []time.Time // when each folder was deleted
 }
 
 func loadTrashIndex(ctx context.Context, fs *space.FS) (r trashIndex, err error) {
@@ -223,6 +231,8 @@ func loadTrashIndex(ctx context.Context, fs *space.FS) (r trashIndex, err error)
 	}
 }
 
+// mayContain reports whether the trash may contain a version that was first found missing at the
+// given time.
 func (r trashIndex) mayContain(key thumbstore.Key, missingSince time.Time) bool {
 	return r.files[key] || slices.ContainsFunc(r.folderDeletionTimes, func(at time.Time) bool {
 		return missingSince.Sub(at) > -time.Hour && missingSince.Sub(at) < 24*time.Hour

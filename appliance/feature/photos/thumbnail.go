@@ -21,19 +21,21 @@ import (
 	"redhen/appliance/media/photometa"
 )
 
-// Sizes of pictures, in pixels. None is larger than its photo.
+// Image sizes in pixels. An image is never larger than the original photo.
 const (
-	// ThumbnailHeight is that of a print, unless it would be wider than MaxThumbnailWidth. That of a HEIC has 256.
+	// ThumbnailHeight is the height of a thumbnail, unless that would make it wider than
+	// MaxThumbnailWidth. The thumbnail of a HEIC photo is 256 pixels high.
 	ThumbnailHeight   = 320
 	MaxThumbnailWidth = 1280
-	// FullScreenSize is the longer side of the picture for a whole screen.
+	// FullScreenSize is the length of the longer side of a full-screen image.
 	FullScreenSize = 1600
 )
 
-// decoderVersion grows when a release decodes what the one before did not: what had no print is tried once more.
+// decoderVersion is incremented when a release can decode files that the previous release could
+// not. Files without a thumbnail are then tried again.
 const decoderVersion = 1
 
-// fileVersion is one version of one file.
+// fileVersion is one version of one photo or video in a space.
 type fileVersion struct {
 	*spaceState
 	timeline.File
@@ -42,7 +44,7 @@ type fileVersion struct {
 
 func (j fileVersion) cacheKey(fullScreen bool) imageKey { return imageKey{j.id, j.Key, fullScreen} }
 
-// currentVersion returns the job for what has a path now.
+// currentVersion returns the version of the file that is currently at path.
 func currentVersion(ctx context.Context, c *spaceState, fs *space.FS, path string) (fileVersion, error) {
 	info, err := fs.Stat(ctx, path)
 	if err != nil {
@@ -54,7 +56,8 @@ func currentVersion(ctx context.Context, c *spaceState, fs *space.FS, path strin
 	return fileVersion{c, timeline.File{Path: info.Path, Key: thumbstore.KeyForVersion(info.Version)}, fs}, nil
 }
 
-// openFile opens the version, space.ErrNotFound when its path has another by now.
+// openFile opens this version of the file. It returns [space.ErrNotFound] if the path now holds
+// another version.
 func (j fileVersion) openFile(ctx context.Context) (*space.File, error) {
 	file, err := j.fs.Open(ctx, j.Path)
 	if err == nil && thumbstore.KeyForVersion(file.Info().Version) != j.Key {
@@ -64,10 +67,12 @@ func (j fileVersion) openFile(ctx context.Context) (*space.File, error) {
 	return file, err
 }
 
-// Thumbnail returns the small picture of a photo or film. Where it is not made yet, it returns
-// the tiny picture that the photo has inside, which is not final and must not be cached, or
-// else makes it now. Callers must not change its bytes. After any other error than ErrNoThumbnail
-// and space.ErrNotFound it may be there later.
+// Thumbnail returns the thumbnail of a photo or video. If the thumbnail has not been generated yet,
+// it returns the thumbnail that is embedded in the photo and sets final to false. Such a result
+// must not be cached. If there is no embedded thumbnail, it generates the thumbnail immediately.
+//
+// Callers must not modify the returned bytes. After any error other than [ErrNoThumbnail] and
+// [space.ErrNotFound], a later call may succeed.
 func (l *Library) Thumbnail(ctx context.Context, fs *space.FS, path string) (jpeg []byte, final bool, err error) {
 	c, done := l.acquireSpace(fs)
 	defer done()
@@ -88,8 +93,8 @@ func (l *Library) Thumbnail(ctx context.Context, fs *space.FS, path string) (jpe
 	return jpeg, err == nil, err
 }
 
-// FinalThumbnail is Print for visitors. It never returns the tiny picture, which may show what was
-// cropped or painted over.
+// FinalThumbnail is the variant of [Library.Thumbnail] for visitors. It never returns the embedded
+// thumbnail, which may show content that was cropped or painted over.
 func (l *Library) FinalThumbnail(ctx context.Context, fs *space.FS, path string) ([]byte, error) {
 	c, done := l.acquireSpace(fs)
 	defer done()
@@ -100,7 +105,7 @@ func (l *Library) FinalThumbnail(ctx context.Context, fs *space.FS, path string)
 	return l.obtainThumbnail(ctx, j, thumbsync.OpGenerateUrgently)
 }
 
-// cachedThumbnail returns the print that this box has, or nil.
+// cachedThumbnail returns the thumbnail that this box has in its store or its memory cache, or nil.
 func (l *Library) cachedThumbnail(j fileVersion) []byte {
 	if jpeg := j.thumbStore().Thumbnail(j.Key); jpeg != nil {
 		return jpeg
@@ -109,12 +114,12 @@ func (l *Library) cachedThumbnail(j fileVersion) []byte {
 	return jpeg
 }
 
-// storeEntry keeps an entry, and its print unless that is nil.
+// storeEntry stores a metadata entry and, unless it is nil, the thumbnail.
 func (l *Library) storeEntry(c *spaceState, item thumbsync.ResponseItem) {
 	switch {
 	case !c.hasReplica:
 		c.thumbStore().Put(item.Key, item.Entry, nil)
-	case item.JPEG == nil && item.Entry.State == thumbstore.StateGenerated: // elsewhere
+	case item.JPEG == nil && item.Entry.State == thumbstore.StateGenerated: // only another box has the thumbnail
 		item.Entry.State = thumbstore.StatePending
 		fallthrough
 	default:
@@ -127,12 +132,14 @@ func (l *Library) storeEntry(c *spaceState, item thumbsync.ResponseItem) {
 	}
 }
 
-// isUndecodable reports whether this box need not try to make the print of an entry.
+// isUndecodable reports whether it is pointless for this box to try to generate the thumbnail for
+// an entry.
 func isUndecodable(e thumbstore.Entry, path string, size int64) bool {
 	return e.State == thumbstore.StateUnavailable && (e.DecoderVersion >= decoderVersion || !thumbnail.MayHaveThumbnail(path, size))
 }
 
-// loadMetadata returns the entry of a version, and reads it from its bytes if they are at this box.
+// loadMetadata returns the metadata entry of a file version. If the entry is unknown, it is read
+// from the file, provided that the content is on this box.
 func (l *Library) loadMetadata(ctx context.Context, j fileVersion) (thumbstore.Entry, error) {
 	if e, known := j.thumbStore().Get(j.Key); known {
 		return e, nil
@@ -148,7 +155,7 @@ func (l *Library) loadMetadata(ctx context.Context, j fileVersion) (thumbstore.E
 	return j.readMetadata(ctx, file)
 }
 
-// readMetadata reads the entry of a version, and keeps it.
+// readMetadata reads the metadata entry of a file version from its content and stores it.
 func (j fileVersion) readMetadata(ctx context.Context, file *space.File) (thumbstore.Entry, error) {
 	content, info, err := j.fs.StatWithFingerprint(ctx, j.Path)
 	if err != nil {
@@ -157,7 +164,7 @@ func (j fileVersion) readMetadata(ctx context.Context, file *space.File) (thumbs
 		return thumbstore.Entry{}, space.ErrNotFound
 	}
 	reader := &errorTrackingReader{file: file}
-	meta := photometa.ReadMetadata("", reader, info.Size) // without the name: it may change
+	meta := photometa.ReadMetadata("", reader, info.Size) // omit the name, because the file may be renamed
 	if reader.err != nil {
 		return thumbstore.Entry{}, fmt.Errorf("read a photo: %w", reader.err)
 	}
@@ -168,13 +175,15 @@ func (j fileVersion) readMetadata(ctx context.Context, file *space.File) (thumbs
 	return e, j.thumbStore().Put(j.Key, e, nil)
 }
 
-// clampDimensions returns a size as an entry has it: a giant keeps its shape.
+// clampDimensions converts dimensions to the 16-bit values of a metadata entry. It scales a huge
+// image down and preserves the aspect ratio.
 func clampDimensions(width, height int) (w, h uint16) {
 	divisor := max(width, height)/(math.MaxUint16+1) + 1
 	return uint16((width + divisor - 1) / divisor), uint16((height + divisor - 1) / divisor)
 }
 
-// errorTrackingReader remembers that a file could not be read, which says nothing about its picture.
+// errorTrackingReader records read errors. An unreadable file must not be mistaken for an image
+// that cannot be decoded.
 type errorTrackingReader struct {
 	file io.ReaderAt
 	err  error
@@ -188,15 +197,15 @@ func (s *errorTrackingReader) ReadAt(b []byte, at int64) (int, error) {
 	return n, err
 }
 
-// generateLocally makes a print at this box, and keeps it or that there is none. Only for somebody
-// who waits are bytes fetched from other houses.
+// generateLocally generates a thumbnail on this box. It stores the thumbnail, or the fact that none
+// can be generated. It fetches content from other houses only if a user is waiting.
 func (l *Library) generateLocally(ctx context.Context, j fileVersion, want thumbsync.Operation) (jpeg []byte, err error) {
 	schedule := l.scheduler.runBackground
 	if want == thumbsync.OpGenerateUrgently {
 		schedule = l.scheduler.runForeground
 	}
 	err = schedule(ctx, j.cacheKey(false), func(ctx context.Context) error {
-		if jpeg = l.cachedThumbnail(j); jpeg != nil { // while it waited
+		if jpeg = l.cachedThumbnail(j); jpeg != nil { // it may have arrived while this call was waiting
 			return nil
 		}
 		file, err := j.openFile(ctx)
@@ -213,6 +222,8 @@ func (l *Library) generateLocally(ctx context.Context, j fileVersion, want thumb
 	return jpeg, err
 }
 
+// decodeAndStore generates and stores the thumbnail of an open file. It reuses the thumbnail of a
+// file with identical content.
 func (l *Library) decodeAndStore(ctx context.Context, j fileVersion, file *space.File) (jpeg []byte, err error) {
 	e, known := j.thumbStore().Get(j.Key)
 	if !known {
@@ -250,8 +261,9 @@ func (l *Library) decodeAndStore(ctx context.Context, j fileVersion, file *space
 	return jpeg, err
 }
 
-// thumbnailSizeFor returns the size that is asked for a print. That of a HEIC is one for which the small
-// picture will do that phones put into it, 240 pixels high or more: the large one costs a Pi ten seconds.
+// thumbnailSizeFor returns the size to request for a thumbnail. The size for HEIC is small enough
+// that the preview that phones embed, which is at least 240 pixels high, can be used. Decoding the
+// full image takes ten seconds on a Raspberry Pi.
 func thumbnailSizeFor(path string) thumbnail.Size {
 	if k, _ := filetype.FromName(path); k.MediaType == "image/heic" || k.MediaType == "image/heif" {
 		return thumbnail.Size{Width: MaxThumbnailWidth, Height: 256}
@@ -259,7 +271,8 @@ func thumbnailSizeFor(path string) thumbnail.Size {
 	return thumbnail.Size{Width: MaxThumbnailWidth, Height: ThumbnailHeight}
 }
 
-// storeThumbnail keeps a print. Where the bytes did not tell the shape, it does.
+// storeThumbnail stores a thumbnail. If the photo's metadata had no dimensions, those of the
+// thumbnail are used.
 func (l *Library) storeThumbnail(j fileVersion, e thumbstore.Entry, jpeg []byte) {
 	if e.State = thumbstore.StateGenerated; e.Width == 0 {
 		e.Width, e.Height = clampDimensions(jpegDimensions(jpeg))
@@ -267,12 +280,15 @@ func (l *Library) storeThumbnail(j fileVersion, e thumbstore.Entry, jpeg []byte)
 	l.storeEntry(j.spaceState, thumbsync.ResponseItem{Key: j.Key, Entry: e, JPEG: jpeg})
 }
 
-// maxUploadBytes is the most bytes that a browser may send for a print.
+// maxUploadBytes is the maximum size of a thumbnail that a browser may upload.
 const maxUploadBytes = 2 << 20
 
-// UploadThumbnail takes a JPEG that a browser drew of a photo or film as its print, at all houses in
-// reach. It is encoded anew; where a box can make the print, or one is there, it is not used.
-// Errors are ErrInvalidUpload, and space.ErrReadOnly for who may not change the file.
+// UploadThumbnail accepts a JPEG that a browser rendered from a photo or video as that file's
+// thumbnail, and sends it to all reachable houses. The image is re-encoded. It is ignored if a
+// thumbnail exists or a box can generate one.
+//
+// It returns [ErrInvalidUpload] for an unusable image, and [space.ErrReadOnly] if the user may not
+// change the file.
 func (l *Library) UploadThumbnail(ctx context.Context, fs *space.FS, path string, jpeg io.Reader) error {
 	if fs.ReadOnly() {
 		return space.ErrReadOnly

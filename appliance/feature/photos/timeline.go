@@ -11,30 +11,30 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// What pages need of package order, where each is described.
+// Aliases for the types of package timeline that the web pages need. They are documented there.
 type (
-	// Timeline is the moments of a space, the newest first. It does not change.
+	// Timeline is the list of a space's photos, newest first. It is immutable.
 	Timeline = timeline.Timeline
-	// Photo is one moment.
+	// Photo is one photo or video together with its companion files.
 	Photo = timeline.Photo
-	// MonthCount counts the moments of one.
+	// MonthCount is the number of photos in one month.
 	MonthCount = timeline.MonthRange
-	// Filter says which moments are wanted.
+	// Filter selects photos.
 	Filter = timeline.Filter
-	// DuplicateGroup is files with equal bytes.
+	// DuplicateGroup is a set of files with identical content.
 	DuplicateGroup = timeline.DuplicateGroup
 )
 
 const (
-	maxEagerReads    = 64                     // so many new photos are read before they are shown
-	eagerReadTimeout = 300 * time.Millisecond // for that long at most
-	refetchInterval  = 10 * time.Second       // for facts that nobody had
-	fetchTimeout     = 5 * time.Second        // a page waits so long for facts that nothing else would bring
+	maxEagerReads    = 64                     // up to this many new photos are read before display
+	eagerReadTimeout = 300 * time.Millisecond // time limit for reading those photos
+	refetchInterval  = 10 * time.Second       // delay before missing metadata or a listing is requested again
+	fetchTimeout     = 5 * time.Second        // how long a page waits for metadata that it cannot get otherwise
 )
 
-// LoadTimeline returns the photos of a space as they are now. It lists only the folders that have
-// changed since the last call. A photo whose bytes were not looked at yet stands by its name
-// or the time of its file, and moves in a later order.
+// LoadTimeline returns the current photos of a space. It lists only the folders that have changed
+// since the previous call. A photo whose content has not been read yet is dated by its name or its
+// modification time, and may move in a later timeline.
 func (l *Library) LoadTimeline(ctx context.Context, fs *space.FS) (*Timeline, error) {
 	c, done := l.acquireSpace(fs)
 	defer done()
@@ -42,14 +42,15 @@ func (l *Library) LoadTimeline(ctx context.Context, fs *space.FS) (*Timeline, er
 	return o, err
 }
 
-// refreshTimeline brings a collection up to date. One that is to be shown gets the facts that are quick to have.
+// refreshTimeline brings the timeline of a space up to date. If forDisplay is true, it also loads
+// the metadata that is quickly available.
 func (l *Library) refreshTimeline(ctx context.Context, c *spaceState, fs *space.FS, forDisplay bool) (*Timeline, *timeline.Tree, error) {
 	if err := acquireSem(ctx, c.timelineSem); err != nil {
 		return nil, nil, err
 	}
 	defer releaseSem(c.timelineSem)
 	if c.tree != nil && !c.hasReplica && !c.tree.HasDigests() && time.Since(c.treeReadAt) > refetchInterval {
-		c.tree = nil // nothing tells this box of changes
+		c.tree = nil // this box is not notified of changes
 	}
 	tree, err := timeline.ReadTree(ctx, fs, c.tree)
 	if err != nil {
@@ -73,7 +74,7 @@ func (l *Library) rebuildIfStale(c *spaceState) {
 	}
 }
 
-// loadMetadataNow gets facts while somebody waits.
+// loadMetadataNow loads missing metadata while a user is waiting.
 func (l *Library) loadMetadataNow(ctx context.Context, c *spaceState, fs *space.FS) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
@@ -90,7 +91,7 @@ func (l *Library) loadMetadataNow(ctx context.Context, c *spaceState, fs *space.
 	}
 	for f := range c.cachedTimeline.FilesWithoutMetadata() {
 		if ctx.Err() == nil {
-			l.loadMetadata(ctx, fileVersion{c, f, fs}) // what cannot be read now stands by its name
+			l.loadMetadata(ctx, fileVersion{c, f, fs}) // a photo that cannot be read now is dated by its name
 		}
 	}
 }

@@ -13,16 +13,19 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// What stands in the way of leaving.
+// Errors that prevent a member from leaving or being removed.
 var (
-	// ErrNoSuccessor: nobody is there to have the space, so its owner cannot leave it, only end it.
+	// ErrNoSuccessor indicates that no other member can take over the space. The owner can delete
+	// the space but cannot leave it.
 	ErrNoSuccessor = errors.New("nobody else is there to have it")
-	// ErrOwnerRightsFixed: who owns a space cares for it as long as they are in it.
+	// ErrOwnerRightsFixed indicates an attempt to change the owner's rights. The owner manages the
+	// space for as long as they are a member.
 	ErrOwnerRightsFixed = errors.New("that is the owner")
 )
 
-// NewSpaceID returns the ID for a new space of a kind. A key tells a person's wish from their others: made
-// twice, it is one space. Without one it is another each time.
+// NewSpaceID returns the ID for a new space of the given kind. key is an idempotency key that is
+// scoped to the user: repeating a request with the same key yields the same ID. If key is empty,
+// the ID is random.
 func NewSpaceID(kind string, user ident.AccountID, key string) ident.ShardID {
 	if key == "" {
 		return ident.NewShardID()
@@ -31,7 +34,8 @@ func NewSpaceID(kind string, user ident.AccountID, key string) ident.ShardID {
 	return max(ident.ShardID(binary.BigEndian.Uint64(sum[:])), ident.CircleShard+1)
 }
 
-// CreateSpace makes a space; space.ErrExists when it is there, space.ErrNameCollision when another has its name.
+// CreateSpace creates a space. It returns [space.ErrExists] if the space already exists, and
+// [space.ErrNameCollision] if another space has the same name.
 func (s Spaces) CreateSpace(ctx context.Context, sp circlestate.Space) error {
 	replicas, err := s.Circle.InitialReplicas(sp.ID, sp.Owner, 0)
 	if err != nil {
@@ -40,8 +44,9 @@ func (s Spaces) CreateSpace(ctx context.Context, sp circlestate.Space) error {
 	return s.CommitCommand(ctx, circlestate.Command{CreateSpace: &circlestate.SpaceSpec{Space: sp, Replicas: replicas}})
 }
 
-// UpdateSpace decides the command that a function makes of the record as it is now, unless that is nil, for
-// somebody who cares for the space. It asks again when another was faster.
+// UpdateSpace calls buildCommand with the current record of a space and commits the resulting
+// command, unless that is nil. The user must have the right to manage the space. UpdateSpace
+// retries if a concurrent change is committed first.
 func (s Spaces) UpdateSpace(ctx context.Context, user ident.AccountID, name string, buildCommand func(circlestate.Space) (*circlestate.Command, error)) (err error) {
 	for range 3 {
 		var sp circlestate.Space
@@ -59,7 +64,7 @@ func (s Spaces) UpdateSpace(ctx context.Context, user ident.AccountID, name stri
 	return err
 }
 
-// Rename gives a space another title.
+// Rename changes the title of a space.
 func (s Spaces) Rename(ctx context.Context, user ident.AccountID, name, title string) error {
 	title, err := CleanTitle(title)
 	if err != nil {
@@ -74,7 +79,8 @@ func (s Spaces) Rename(ctx context.Context, user ident.AccountID, name, title st
 	})
 }
 
-// SetMemberRight says what a person may in a space; directory.Nothing takes them out. What they put in stays.
+// SetMemberRight sets the right of a user in a space. The right [circlestate.PermissionNone]
+// removes the user from the space. The files that the user added remain.
 func (s Spaces) SetMemberRight(ctx context.Context, user ident.AccountID, name string, m circlestate.Member) error {
 	sp, err := s.LookupActiveSpace(user, name, circlestate.PermissionManage)
 	switch {
@@ -88,7 +94,8 @@ func (s Spaces) SetMemberRight(ctx context.Context, user ident.AccountID, name s
 	return s.CommitCommand(ctx, circlestate.Command{SetMember: &circlestate.SetMember{Space: sp.ID, Account: m.Account, Permission: m.Permission}})
 }
 
-// Leave takes a person out of a space. That of an owner goes to its heir.
+// Leave removes a user from a space. If the user is the owner, ownership passes to the member that
+// [circlestate.Space.Heir] selects.
 func (s Spaces) Leave(ctx context.Context, user ident.AccountID, name string) error {
 	sp, err := s.LookupActiveSpace(user, name, circlestate.PermissionView)
 	if err != nil {
@@ -106,12 +113,13 @@ func (s Spaces) Leave(ctx context.Context, user ident.AccountID, name string) er
 	return s.CommitCommand(ctx, circlestate.Command{SetMember: &circlestate.SetMember{Space: sp.ID, Account: user}})
 }
 
-// SoftDelete hides a space from everybody. For 30 days Undelete undoes that; then it goes for good.
+// SoftDelete hides a space from all users. [Spaces.Undelete] can reverse this for 30 days. After
+// that, the space is deleted permanently.
 func (s Spaces) SoftDelete(ctx context.Context, user ident.AccountID, name string) error {
 	return s.setDeleted(ctx, user, name, false)
 }
 
-// Undelete shows an ended space again, as it was.
+// Undelete restores a soft-deleted space to its previous state.
 func (s Spaces) Undelete(ctx context.Context, user ident.AccountID, name string) error {
 	return s.setDeleted(ctx, user, name, true)
 }
@@ -124,7 +132,8 @@ func (s Spaces) setDeleted(ctx context.Context, user ident.AccountID, name strin
 	return s.CommitCommand(ctx, circlestate.Command{SoftDeleteSpace: &circlestate.SoftDeleteSpace{Space: sp.ID, Undo: undo}})
 }
 
-// OrphanedSpaces returns the spaces whose owner has left the circle without an heir. They stay until a keeper has answered.
+// OrphanedSpaces returns the spaces whose owner has left the circle without a successor. Such a
+// space remains until a keeper decides what happens to it.
 func (s Spaces) OrphanedSpaces() (list []circlestate.Space, err error) {
 	err = s.Circle.ViewCircleState(func(v circlestate.View) error {
 		list = slices.DeleteFunc(v.OrphanedSpaces(), func(sp circlestate.Space) bool { return !s.MatchesKind(v, sp) })
@@ -133,7 +142,7 @@ func (s Spaces) OrphanedSpaces() (list []circlestate.Space, err error) {
 	return list, err
 }
 
-// LookupOrphan returns the one of a name.
+// LookupOrphan returns the orphaned space that has the given name.
 func (s Spaces) LookupOrphan(name string) (circlestate.Space, error) {
 	list, err := s.OrphanedSpaces()
 	if err != nil {
@@ -145,7 +154,8 @@ func (s Spaces) LookupOrphan(name string) (circlestate.Space, error) {
 	return circlestate.Space{}, space.ErrNotFound
 }
 
-// AssignOrphan gives an orphan to a person. The caller has seen to it that a keeper says so.
+// AssignOrphan makes a user the owner of an orphaned space. The caller must have verified that a
+// keeper requested this.
 func (s Spaces) AssignOrphan(ctx context.Context, name string, to ident.AccountID) error {
 	sp, err := s.LookupOrphan(name)
 	if err != nil {

@@ -1,5 +1,6 @@
-// Package sharedspace is what albums and sites have in common: they are spaces of several people, with
-// a title, an owner who may leave, and an end that can be undone.
+// Package sharedspace implements the behaviour that albums and sites have in common. Each is a
+// space (a tree of files) that several users share. It has a title and an owner who may leave, and
+// its deletion can be undone.
 package sharedspace
 
 import (
@@ -13,34 +14,37 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// MinFormatLevel is the level of formats from which on there are such spaces.
+// MinFormatLevel is the lowest format level that supports shared spaces. The format level states
+// which formats all boxes of the circle can read.
 const MinFormatLevel = 2
 
-// commitTimeout is how long a person waits for the other houses.
+// commitTimeout is how long a user waits for the other houses to commit a change.
 const commitTimeout = 10 * time.Second
 
-// ErrPartitioned says that too few houses are in reach to decide a change.
+// ErrPartitioned indicates that too few houses are reachable to commit a change.
 var ErrPartitioned = fmt.Errorf("decide: %w", space.ErrTooFewHouses)
 
-// CircleState is the records of the circle; *raftnode.Node has them.
+// CircleState provides access to the circle state. It is implemented by [raftnode.Node].
 type CircleState interface {
 	ViewCircleState(func(circlestate.View) error) error
 	ProposeCommand(context.Context, circlestate.Command) (circlestate.Outcome, error)
-	// InitialReplicas returns the replicas that a new space should begin with.
+	// InitialReplicas returns the replicas that a new space should start with.
 	InitialReplicas(space ident.ShardID, owner ident.AccountID, copies int) ([]placement.Replica, error)
-	// Partitioned reports whether too few houses are in reach for a command.
+	// Partitioned reports whether too few houses are reachable to commit a command.
 	Partitioned() bool
 }
 
-// Spaces is those of one kind. Who has no right in one gets space.ErrNotFound, who has too small
-// a one space.ErrReadOnly.
+// Spaces manages the shared spaces of one kind, such as albums or sites. Its methods return
+// [space.ErrNotFound] to a user who has no rights in a space, and [space.ErrReadOnly] to a user
+// whose rights are insufficient.
 type Spaces struct {
 	Circle CircleState
-	// MatchesKind tells the kind.
+	// MatchesKind reports whether a space is of the kind that this value manages.
 	MatchesKind func(circlestate.View, circlestate.Space) bool
 }
 
-// LookupSpace returns that of a space, ended or not, in which a person has at least a right.
+// LookupSpace returns the record of the named space, even if it is soft-deleted. The user must have
+// at least the right minRight in the space.
 func (s Spaces) LookupSpace(user ident.AccountID, name string, minRight circlestate.Permission) (sp circlestate.Space, err error) {
 	err = s.Circle.ViewCircleState(func(v circlestate.View) error {
 		var ok bool
@@ -55,7 +59,8 @@ func (s Spaces) LookupSpace(user ident.AccountID, name string, minRight circlest
 	return sp, err
 }
 
-// LookupActiveSpace is Record for one that has not ended.
+// LookupActiveSpace is like [Spaces.LookupSpace] but returns [space.ErrNotFound] for a soft-deleted
+// space.
 func (s Spaces) LookupActiveSpace(user ident.AccountID, name string, minRight circlestate.Permission) (circlestate.Space, error) {
 	sp, err := s.LookupSpace(user, name, minRight)
 	if sp.DeletedAt != 0 {
@@ -64,7 +69,8 @@ func (s Spaces) LookupActiveSpace(user ident.AccountID, name string, minRight ci
 	return sp, err
 }
 
-// CheckCanCommit returns why none can be made or changed just now: space.ErrBoxOutdated, ErrPartitioned.
+// CheckCanCommit returns [space.ErrBoxOutdated] or [ErrPartitioned] if no space can be created or
+// changed at the moment.
 func (s Spaces) CheckCanCommit() error {
 	err := s.Circle.ViewCircleState(func(v circlestate.View) error {
 		if v.Level() < MinFormatLevel {
@@ -78,7 +84,8 @@ func (s Spaces) CheckCanCommit() error {
 	return err
 }
 
-// CommitCommand has the circle decide a command.
+// CommitCommand proposes a command to the circle, waits until it is committed, and converts its
+// outcome to an error.
 func (s Spaces) CommitCommand(ctx context.Context, c circlestate.Command) error {
 	if err := s.CheckCanCommit(); err != nil {
 		return err

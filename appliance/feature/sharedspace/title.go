@@ -8,13 +8,14 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// MaxTitleLength is how many letters a title may have.
+// MaxTitleLength is the maximum length of a title in characters.
 const MaxTitleLength = 80
 
-// ErrInvalidTitle says that a title is empty or too long.
+// ErrInvalidTitle indicates that a title is empty or too long.
 var ErrInvalidTitle = errors.New("not a possible title")
 
-// CleanTitle returns a title on one line, as it is stored.
+// CleanTitle returns title in the single-line form in which it is stored. It returns
+// [ErrInvalidTitle] if the title is empty or too long.
 func CleanTitle(title string) (string, error) {
 	if title = collapseToOneLine(title); title == "" || title != TruncateTitle(title) {
 		return "", ErrInvalidTitle
@@ -22,7 +23,8 @@ func CleanTitle(title string) (string, error) {
 	return title, nil
 }
 
-// TruncateTitle makes a title of a name that nobody typed as one: it cuts what is too long.
+// TruncateTitle derives a title from a name that the user did not enter as a title. It truncates a
+// name that is too long.
 func TruncateTitle(name string) string {
 	runes := []rune(collapseToOneLine(name))
 	title := string(runes[:min(len(runes), MaxTitleLength)])

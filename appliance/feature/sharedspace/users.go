@@ -7,15 +7,16 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// UserList is everybody who has or had an account.
+// UserList describes every user who has or had an account in the circle.
 type UserList struct {
-	// DisplayNames are what friends call them. Who has left keeps theirs: what they wrote stays.
+	// DisplayNames maps each account to its display name. Users who have left keep their names
+	// because the content that they wrote remains.
 	DisplayNames map[ident.AccountID]string
-	// ActiveIDs are those who have not left, by their names.
+	// ActiveIDs lists the users who have not left, sorted by display name.
 	ActiveIDs []ident.AccountID
 }
 
-// Users returns those of the circle.
+// Users returns the current and former users of the circle.
 func (s Spaces) Users() (p UserList, err error) {
 	err = s.Circle.ViewCircleState(func(v circlestate.View) error {
 		all := v.Accounts()

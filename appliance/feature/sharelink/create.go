@@ -11,34 +11,40 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// commitTimeout is how long a person waits for the other houses.
+// commitTimeout is how long a user waits for the other houses to commit a change.
 const commitTimeout = 10 * time.Second
 
-// Settings are what a link allows.
+// Settings specifies what a link allows and for how long.
 type Settings struct {
-	// AllowView: visitors see what is there. Send: they may add photos to an album, and see those. One is needed.
+	// AllowView lets visitors see the existing files. AllowUpload lets them add photos to an album
+	// and see the photos that they added. At least one of the two must be set.
 	AllowView, AllowUpload bool
-	// KeepLocation: photos and films go out as they are.
+	// KeepLocation serves photos and videos unmodified, including their location metadata.
 	KeepLocation bool
-	// Lifetime is how long it holds from now on: zero is Life, or for one that is changed as before.
+	// Lifetime is how long the link is valid from now on. Zero means DefaultLifetime for a new
+	// link, and leaves the expiry of an existing link unchanged.
 	Lifetime time.Duration
-	// Password is empty for none, or for one that is changed as before.
+	// Password protects the link. An empty string means no password for a new link, and leaves the
+	// password of an existing link unchanged.
 	Password string
 }
 
-// NoExpiry is the For of a link without an end.
+// NoExpiry is the value of Settings.Lifetime for a link that never expires.
 const NoExpiry time.Duration = -1
 
 // CreateOptions describes a new link.
 type CreateOptions struct {
 	Settings
-	// Space is the name of one, and Path what in it is shown: "/" is all, which only albums and shared folders allow.
+	// Space is the name of the space, and Path is the file or folder to share. The path "/" shares
+	// the entire space, which is allowed only for albums and shared folders.
 	Space, Path string
-	// IdempotencyKey tells this wish from the person's others: made twice, it is one link. It must not be guessed.
+	// IdempotencyKey distinguishes this request from the user's other requests. Repeating a request
+	// with the same key creates only one link. The key must be unguessable.
 	IdempotencyKey string
 }
 
-// CheckCanCommit returns why no link can be made or changed just now: space.ErrBoxOutdated, ErrPartitioned.
+// CheckCanCommit returns [space.ErrBoxOutdated] or [ErrPartitioned] if no link can be created or
+// changed at the moment.
 func (l *Manager) CheckCanCommit() error {
 	err := l.cfg.Node.ViewCircleState(func(v circlestate.View) error {
 		if v.Level() < MinFormatLevel {
@@ -52,8 +58,9 @@ func (l *Manager) CheckCanCommit() error {
 	return err
 }
 
-// PrepareLink returns a link to something that a person cares for, without terms and without making it.
-// Who may not gets space.ErrNotFound or space.ErrReadOnly.
+// PrepareLink returns an unsaved link without settings, and its target, for a path in a space that
+// the user manages. It returns [space.ErrNotFound] or [space.ErrReadOnly] if the user may not share
+// the path.
 func (l *Manager) PrepareLink(ctx context.Context, user ident.AccountID, name, path string) (k Link, target space.Info, err error) {
 	err = l.cfg.Node.ViewCircleState(func(v circlestate.View) error {
 		switch sp, ok := v.SpaceByName(name); {
@@ -85,10 +92,11 @@ func (l *Manager) PrepareLink(ctx context.Context, user ident.AccountID, name, p
 	return k, target, err
 }
 
-// SupportsUploads reports whether it leads to a whole album: only there can photos be sent.
+// SupportsUploads reports whether the link points to an entire album, which is the only target to
+// which guests can upload photos.
 func (k Link) SupportsUploads() bool { return k.IsWholeSpace() && !k.IsSharedFolder }
 
-// Create makes a link.
+// Create creates a link.
 func (l *Manager) Create(ctx context.Context, user ident.AccountID, opts CreateOptions) (Link, error) {
 	k, _, err := l.PrepareLink(ctx, user, opts.Space, opts.Path)
 	if err == nil {
@@ -114,11 +122,12 @@ func (l *Manager) Create(ctx context.Context, user ident.AccountID, opts CreateO
 	if err := l.commitCommand(ctx, circlestate.Command{PutLink: &circlestate.PutLink{Link: k.ShareLink}}); err != nil && !errors.Is(err, space.ErrExists) {
 		return Link{}, err
 	}
-	_ = waitForPropagation(ctx) // so that no house takes it for unknown; it is made all the same
+	_ = waitForPropagation(ctx) // lets every house learn of the link; it exists even if this fails
 	return l.Get(user, k.Hash)
 }
 
-// Update gives a link other terms; its address stays. With noPassword it has none afterwards.
+// Update changes the settings of a link. Its URL stays the same. If removePassword is true, the
+// link has no password afterwards.
 func (l *Manager) Update(ctx context.Context, user ident.AccountID, hash KeyHash, t Settings, removePassword bool) error {
 	k, err := l.Get(user, hash)
 	if err != nil {
@@ -154,7 +163,8 @@ func (l *Manager) applySettings(ctx context.Context, k *Link, t Settings) (err e
 	return err
 }
 
-// commitCommand has the circle decide a command.
+// commitCommand proposes a command to the circle, waits until it is committed, and converts its
+// outcome to an error.
 func (l *Manager) commitCommand(ctx context.Context, c circlestate.Command) error {
 	if err := l.CheckCanCommit(); err != nil {
 		return err

@@ -18,20 +18,22 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// ErrCannotRedactLocation says that a photo or film is of a kind of which the place cannot be taken out.
+// ErrCannotRedactLocation indicates that a photo or video is in a format from which the location
+// metadata cannot be removed.
 var ErrCannotRedactLocation = errors.New("link: it may tell a place")
 
-// Download is a file as it goes out.
+// Download is a file in the form in which it is served to a visitor.
 type Download struct {
 	*io.SectionReader
 	io.Closer
 	Info space.Info
 	Kind filetype.Type
-	// ETag names these bytes, with the quotes of HTTP.
+	// ETag is the HTTP entity tag of the served bytes, including the quotes.
 	ETag string
 }
 
-// OpenDownload opens a file, by a path that Path or List gave. The caller closes it.
+// OpenDownload opens a file for download. The path must come from [Visit.ResolveToken] or
+// [Visit.List]. The caller must close the result.
 func (v *Visit) OpenDownload(ctx context.Context, path string) (*Download, error) {
 	file, err := v.files.Open(ctx, path)
 	if err != nil {
@@ -50,7 +52,7 @@ func (v *Visit) newDownload(ctx context.Context, file *space.File) (*Download, e
 	if err != nil {
 		return nil, err
 	}
-	tag := computeMAC(v.tokens.secret, "version", info.ETag()) // a version names the box that took it
+	tag := computeMAC(v.tokens.secret, "version", info.ETag()) // hashed because a version ID reveals which box accepted the write
 	out := &Download{io.NewSectionReader(file, 0, info.Size), file, info, filetype.Detect(info.Name, head), `"` + linkKey(tag).encode() + `"`}
 	if v.KeepGeotags {
 		return out, nil
@@ -71,23 +73,27 @@ func (v *Visit) newDownload(ctx context.Context, file *space.File) (*Download, e
 	return out, nil
 }
 
-// mayContainLocation reports whether a file is a photo, a film or the notes on one, by its name or by its bytes.
+// mayContainLocation reports whether a file is a photo, a video or a metadata sidecar, judging by
+// its name or its first bytes.
 func mayContainLocation(name string, head []byte) bool {
 	named, _ := filetype.FromName(name)
 	return photometa.IsPhotoOrVideo(name) || isImageOrVideoKind(named) || isImageOrVideoKind(filetype.Detect("", head)) || filetype.IsImageOrVideo(head) ||
 		slices.Contains(strings.Fields(cameraFileExtensions), strings.ToLower(path.Ext(name)))
 }
 
-// cameraFileExtensions are those of raw formats that ExifTool reads, and of XMP sidecars. ".raw" is also
-// used for other data, and is judged by its bytes.
+// cameraFileExtensions lists the extensions of the raw formats that ExifTool reads, and that of XMP
+// sidecars. The extension ".raw" is also used for other data, so such files are judged by their
+// content.
 const cameraFileExtensions = `.3fr .ari .arq .arw .bay .cap .cr2 .cr3 .crm .crw .cs1 .dcr .dcs .drf .eip .erf .fff .gpr .iiq .k25 .kdc .lfp .lri .mdc
 	.mef .mos .mrw .nef .nrw .orf .ori .pef .ptx .pxn .r3d .raf .rw2 .rwl .rwz .sr2 .srf .srw .x3f .xmp`
 
-// cameraScanBytes is how many bytes of a file of an unknown format are searched for a camera's data.
+// cameraScanBytes is the number of bytes of a file in an unknown format that are searched for
+// camera data.
 const cameraScanBytes = 256 << 10
 
-// hasCameraData reports whether bytes of an unknown format look like those of a camera. Nearly all
-// raw formats are TIFF with a mark of their own, or have a TIFF, an Exif or a JPEG near their start.
+// hasCameraData reports whether the first bytes of a file in an unknown format look like the output
+// of a camera. Nearly all raw formats are TIFF with a vendor-specific magic number, or contain a
+// TIFF, Exif or JPEG header near their start.
 func hasCameraData(head []byte) bool {
 	if len(head) >= 8 && (string(head[:2]) == "II" && head[7] == 0 || string(head[:2]) == "MM" && head[4] == 0) {
 		return true
@@ -101,19 +107,21 @@ func isImageOrVideoKind(k filetype.Type) bool {
 	return k.Category == filetype.Image || k.Category == filetype.Video
 }
 
-// maxRedactionCacheBytes bounds those that are kept, in bytes. A film is asked for in many ranges.
+// maxRedactionCacheBytes limits the size of the redaction cache in bytes. The cache exists because
+// a video is fetched in many range requests.
 const maxRedactionCacheBytes = 16 << 20
 
-// redactionCache are those of the last files, by their versions.
+// redactionCache caches the redactions of recently served files by file version.
 type redactionCache struct {
-	parseSlots chan struct{} // full while a file is read
+	parseSlots chan struct{} // semaphore; a slot is held while a file is parsed
 
-	mu        sync.Mutex // guards what follows
+	mu        sync.Mutex // guards the fields below
 	byVersion map[fileVersion]*redact.Plan
 	sizeBytes int
 }
 
-// fileVersion names bytes. One write may make many files: a folder that is copied.
+// fileVersion identifies the content of a file. The write ID alone is not enough, because one write
+// can create many files, for example by copying a folder.
 type fileVersion struct {
 	node    catalog.NodeID
 	writeID catalog.WriteID
@@ -121,6 +129,7 @@ type fileVersion struct {
 
 func newRedactionCache() *redactionCache { return &redactionCache{parseSlots: make(chan struct{}, 2)} }
 
+// getOrCompute returns the redaction of a file, and computes it if it is not cached.
 func (c *redactionCache) getOrCompute(ctx context.Context, file *space.File) (*redact.Plan, error) {
 	name := fileVersion{file.Info().NodeID, file.Info().Version}
 	c.mu.Lock()

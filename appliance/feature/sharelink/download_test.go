@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// A link without locations sends no camera file that it cannot clean, whatever the file is called.
+// TestLink_RefusesRawFormats checks that a link that hides locations serves no camera file that it
+// cannot redact, whatever the name of the file is.
 func TestLink_RefusesRawFormats(t *testing.T) {
 	runInCircle(t, 1, func(c *testEnv) {
 		ada, visitor := c.oak.LoggedInBrowser("ada"), c.oak.NewBrowser()

@@ -23,7 +23,7 @@ import (
 	"redhen/provision/p2p/p2ptest"
 )
 
-// testEnv is some houses, and an album of Ada's.
+// testEnv is a simulated circle of up to three houses with an album that belongs to Ada.
 type testEnv struct {
 	*appliancetest.Env
 	t               *testing.T
@@ -32,7 +32,8 @@ type testEnv struct {
 	albumName       string
 }
 
-// simulatedNow is a time that a clock may show: that of a simulation begins in 2000, as if it was never set.
+// simulatedNow returns a plausible current time. The simulated clock starts in 2000, which looks
+// like a clock that was never set.
 func simulatedNow() time.Time { return time.Date(2026, 6, 1, 12, 0, 0, 0, time.UTC) }
 
 func runInCircle(t *testing.T, houses int, fn func(*testEnv)) {
@@ -80,7 +81,8 @@ func testPhoto(seed int) []byte {
 	return phototest.Photo{Seed: seed, TakenAt: simulatedNow().Add(-time.Duration(seed) * time.Hour)}.JPEG()
 }
 
-// readSampleWithSecrets returns a file that has the word SECRET where its place and its owner stand.
+// readSampleWithSecrets returns a test file whose location and owner metadata contain the word
+// SECRET.
 func (c *testEnv) readSampleWithSecrets(name string) []byte {
 	b, err := os.ReadFile("../../media/redact/testdata/" + name)
 	c.must(err)
@@ -104,17 +106,19 @@ func (c *testEnv) putFile(name, path string, body []byte) {
 	c.must(err)
 }
 
-// testLink is a link: the address that it opens, and its page for Ada.
+// testLink holds the public URL of a link and the URL of the page on which Ada manages it.
 type testLink struct{ publicURL, manageURL string }
 
-// createLink makes one by the pages; fields come before those of a plain link to the album.
+// createLink creates a link through the web interface. The given form fields take precedence over
+// those of a plain link to the album.
 func (c *testEnv) createLink(ada *appliancetest.Browser, fields ...string) testLink {
 	c.t.Helper()
 	p := ada.Post("/links/new", append(fields, "space", c.albumName, "look", "on")...)
 	return testLink{c.findMatches(p, `>http://localhost(/s/[a-z2-7]{26})</textarea>`)[0], p.Path}
 }
 
-// findMatches returns what the group of a pattern matches on a page, at least once.
+// findMatches returns the text that the first group of pattern matches on a page. It fails the test
+// if there is no match.
 func (c *testEnv) findMatches(p appliancetest.Response, pattern string) (found []string) {
 	c.t.Helper()
 	for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(p.Body, -1) {
@@ -141,7 +145,8 @@ func (c *testEnv) assertPage(p appliancetest.Response, status int, wants ...stri
 	}
 }
 
-// assertOpens has a browser that never saw the circle take the first photo of a link at each box.
+// assertOpens checks that a new browser can download the first photo of a link from each of the
+// boxes.
 func (c *testEnv) assertOpens(l testLink, boxes ...*appliancetest.Box) {
 	c.t.Helper()
 	for _, b := range boxes {
@@ -165,7 +170,7 @@ func (c *testEnv) assertSuspended(l testLink, at *appliancetest.Box, reason stri
 	c.assertPage(at.NewBrowser().Get(l.publicURL), 503, "This link rests just now.", reason)
 }
 
-// unzip returns the files of a zip by their names.
+// unzip returns the contents of the files in a ZIP response by name.
 func (c *testEnv) unzip(p appliancetest.Response) map[string]string {
 	c.t.Helper()
 	z, err := zip.NewReader(strings.NewReader(p.Body), int64(len(p.Body)))

@@ -20,62 +20,69 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// What the guests of one link may send together.
+// Limits on the combined uploads of all guests of one link.
 const (
 	MaxGuestFiles = 2000
 	MaxGuestBytes = 20_000_000_000
 )
 
-// MaxGuestNameLength is how many letters of a guest's name count.
+// MaxGuestNameLength is the maximum number of characters of a guest's name that are used.
 const MaxGuestNameLength = 40
 
-// Why a guest's file is refused, beside the errors of package space.
+// Errors for which a guest's file is rejected, in addition to those of package space.
 var (
-	// ErrNotPhotoOrVideo: it is neither a photo nor a film.
+	// ErrNotPhotoOrVideo indicates that the file is neither a photo nor a video.
 	ErrNotPhotoOrVideo = errors.New("link: no photo or film")
-	// ErrUploadLimitReached: the link has taken all that it may.
+	// ErrUploadLimitReached indicates that the link has accepted as many files or bytes as it may.
 	ErrUploadLimitReached = errors.New("link: full")
-	// ErrGuestNameMissing: the guest has not said who they are.
+	// ErrGuestNameMissing indicates that the guest has not given a name.
 	ErrGuestNameMissing = errors.New("link: a guest without a name")
 )
 
-// Guest is somebody who sends photos.
+// Guest is a visitor who uploads photos through a link.
 type Guest struct {
-	// ID is a secret of their browser. What was sent with it is their own.
+	// ID is a secret stored in the guest's browser. Files uploaded with this ID belong to the
+	// guest.
 	ID string
-	// Name is as CleanGuestName returns it, and that of their folder.
+	// Name is the result of [CleanGuestName]. It is also the name of the guest's folder.
 	Name string
 }
 
-// CleanGuestName returns what somebody typed as the name of a folder that is seen; empty if nothing is left.
+// CleanGuestName converts a name that a guest entered to the name of a folder that is not hidden.
+// It returns "" if no usable characters remain.
 func CleanGuestName(typed string) string {
 	isSeparator := func(r rune) bool {
 		return unicode.IsSpace(r) || unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) || strings.ContainsRune(`<>:"/\|?*`, r)
 	}
 	short := strings.Trim(fmt.Sprintf("%.*s", MaxGuestNameLength, space.SanitizePath(strings.Join(strings.FieldsFunc(typed, isSeparator), " "))), ". ")
-	if isHiddenName(short) || short == "Calendars" || short == "Contacts" { // no photos are looked for in those
+	if isHiddenName(short) || short == "Calendars" || short == "Contacts" { // these folders are not searched for photos
 		return strings.TrimRight(fmt.Sprintf("_%.*s", MaxGuestNameLength-1, short), ". ")
 	}
 	return short
 }
 
-// guestTagProp is a property of a file that a guest sent: the link and the guest, neither by what opens anything.
+// guestTagProp is a property of each file that a guest uploaded. It identifies the link and the
+// guest without revealing the secret of either.
 const guestTagProp = "redhen:guest"
 
-// GuestNameProp is a property of a file that a guest sent: their name, wherever it is moved.
+// GuestNameProp is a property of each file that a guest uploaded. It holds the guest's name and
+// stays with the file when the file is moved.
 const GuestNameProp = "redhen:from"
 
+// linkTag returns the prefix that all values of guestTagProp have for this link.
 func (v *Visit) linkTag() string { return hex.EncodeToString(v.Hash[:8]) + " " }
 
+// guestTag returns the value of guestTagProp for this link and guest.
 func (v *Visit) guestTag() string {
 	return v.linkTag() + hex.EncodeToString(computeMAC(v.tokens.secret, "guest", v.Guest.ID)[:12])
 }
 
-// guestUploadOwner is the owner of their uploads: together they have the places of one person.
+// guestUploadOwner is the pseudo-account that owns all guest uploads. All guests together therefore
+// get the upload slots of a single user.
 const guestUploadOwner ident.AccountID = "guests"
 
-// BeginUpload begins an upload in pieces, or finds it, as upload.Manager does; tell tells files apart that are
-// alike in all else.
+// BeginUpload starts a resumable upload or finds an existing one, like [upload.Manager.Begin].
+// fileKey distinguishes files that are otherwise alike.
 func (v *Visit) BeginUpload(ctx context.Context, name string, size int64, modified time.Time, fileKey string) (id string, at int64, err error) {
 	g, err := v.newGuestUpload(name, modified)
 	if err == nil && size <= 0 {
@@ -88,25 +95,25 @@ func (v *Visit) BeginUpload(ctx context.Context, name string, size int64, modifi
 		return "", 0, err
 	}
 	f := upload.FileSpec{Owner: guestUploadOwner, Space: v.guestTag(), Path: g.path, Size: size, ModTimeMillis: modified.UnixMilli(), Key: fileKey}
-	return v.manager.guests.uploads.Begin(context.WithoutCancel(ctx), f, g) // until Run ends
+	return v.manager.guests.uploads.Begin(context.WithoutCancel(ctx), f, g) // the upload lasts until Run returns
 }
 
-// WriteUploadPart takes bytes of an upload from an offset on.
+// WriteUploadPart writes body to an upload, starting at the offset at.
 func (v *Visit) WriteUploadPart(ctx context.Context, id string, at int64, body io.Reader) (upload.Progress, error) {
 	return v.manager.guests.uploads.WritePiece(ctx, guestUploadOwner, id, at, v.limitTraffic(body))
 }
 
-// UploadProgress says how far an upload is.
+// UploadProgress returns the progress of an upload.
 func (v *Visit) UploadProgress(id string) (upload.Progress, error) {
 	return v.manager.guests.uploads.Progress(guestUploadOwner, id)
 }
 
-// CancelUpload gives an upload up.
+// CancelUpload cancels an upload.
 func (v *Visit) CancelUpload(id string) error {
 	return v.manager.guests.uploads.Abort(guestUploadOwner, id)
 }
 
-// UploadStream stores a file whose length is not known.
+// UploadStream stores a file whose length is not known in advance.
 func (v *Visit) UploadStream(ctx context.Context, name string, body io.Reader) error {
 	g, err := v.newGuestUpload(name, time.Time{})
 	if err == nil {
@@ -122,7 +129,8 @@ func (v *Visit) UploadStream(ctx context.Context, name string, body io.Reader) e
 	return err
 }
 
-// CheckUploadSize returns why so many more bytes need not be sent.
+// CheckUploadSize returns an error if size more bytes would be rejected, so that the client does
+// not have to send them.
 func (v *Visit) CheckUploadSize(ctx context.Context, size int64) error {
 	g, err := v.newGuestUpload("any.jpg", time.Time{})
 	if err != nil {
@@ -131,7 +139,8 @@ func (v *Visit) CheckUploadSize(ctx context.Context, size int64) error {
 	return g.checkCapacity(ctx, size)
 }
 
-// guestUpload is a guest's file on its way into the album, in the host's name.
+// guestUpload is a guest's file that is being uploaded into the album. The file is written under
+// the host's account.
 type guestUpload struct {
 	*space.FS
 	visit    *Visit
@@ -155,7 +164,8 @@ func (v *Visit) newGuestUpload(name string, modified time.Time) (g guestUpload, 
 	return guestUpload{fs, v, "/" + v.Guest.Name + "/" + name, modified}, err
 }
 
-// checkCapacityUnlessUploaded is room, but for a file that may be here already: its answer may have been lost.
+// checkCapacityUnlessUploaded is like checkCapacity but accepts a file that this guest has already
+// uploaded, because the response to that upload may have been lost.
 func (g guestUpload) checkCapacityUnlessUploaded(ctx context.Context, size int64) error {
 	if existing, err := g.Stat(ctx, g.path); err == nil && existing.Size == size && string(existing.Props[guestTagProp]) == g.visit.guestTag() {
 		return nil
@@ -163,7 +173,9 @@ func (g guestUpload) checkCapacityUnlessUploaded(ctx context.Context, size int64
 	return g.checkCapacity(ctx, size)
 }
 
-// checkCapacity never counts on what the host has removed: nothing of theirs goes for good for a guest.
+// checkCapacity returns an error if the link or the space cannot accept size more bytes. It does
+// not count the host's trash as free space, because a guest's upload must never cause the host's
+// files to be purged.
 func (g guestUpload) checkCapacity(ctx context.Context, size int64) error {
 	if err := g.visit.checkLinkQuota(ctx, size); err != nil {
 		return err
@@ -174,7 +186,8 @@ func (g guestUpload) checkCapacity(ctx context.Context, size int64) error {
 	return g.CheckFreeSpace(ctx, size)
 }
 
-// Stage refuses at the first bytes what is no photo or film.
+// Stage stages the content of the file. It rejects a file whose first bytes show that it is neither
+// a photo nor a video.
 func (g guestUpload) Stage(ctx context.Context, r io.Reader) (manifest.Content, error) {
 	buffered := bufio.NewReaderSize(r, filetype.SniffLen)
 	head, err := buffered.Peek(filetype.SniffLen)
@@ -187,13 +200,15 @@ func (g guestUpload) Stage(ctx context.Context, r io.Reader) (manifest.Content, 
 	return g.FS.Stage(ctx, space.WithSizeHint(buffered, space.SizeHint(r)))
 }
 
-// isPhotoOrVideo takes a raw file or a film at its name's word if the bytes are nothing else that is known.
+// isPhotoOrVideo reports whether a file is a photo or video. If the first bytes match no known
+// format, it trusts a name that denotes a raw file or a video.
 func isPhotoOrVideo(name string, head []byte) bool {
 	k := filetype.Detect("", head)
 	return isImageOrVideoKind(k) || len(head) > 0 && k.Extension == "" && photometa.KindOf(name) != photometa.StillPhoto
 }
 
-// CreateFile puts the file beside whatever has its name, unless that has the same bytes.
+// CreateFile adds the uploaded file to the guest's folder. If the name is taken by a file with
+// different content, the new file gets a numbered name.
 func (g guestUpload) CreateFile(ctx context.Context, c manifest.Content) (space.WriteResult, error) {
 	staged := g.OpenStaged(ctx, c)
 	head, err := io.ReadAll(io.LimitReader(staged, filetype.SniffLen))
@@ -204,7 +219,7 @@ func (g guestUpload) CreateFile(ctx context.Context, c manifest.Content) (space.
 	case !isPhotoOrVideo(g.path, head):
 		return space.WriteResult{}, ErrNotPhotoOrVideo
 	}
-	unlock, err := g.visit.manager.guests.lockCommits(ctx) // so that two do not take the last place
+	unlock, err := g.visit.manager.guests.lockCommits(ctx) // keeps two uploads from both taking the last slot
 	if err != nil {
 		return space.WriteResult{}, err
 	}

@@ -14,7 +14,8 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// Rule: a link takes 2,000 files, wherever the host moves them, and more when some are removed.
+// TestGuestUpload_EnforcesFileLimit checks that a link accepts at most 2,000 files, wherever the
+// host moves them, and that it accepts more after some are deleted.
 func TestGuestUpload_EnforcesFileLimit(t *testing.T) {
 	runInCircle(t, 1, func(c *testEnv) {
 		ada := c.oak.LoggedInBrowser("ada")

@@ -24,7 +24,7 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// guestClient sends as the script does.
+// guestClient uploads files in the same way as the script of the upload page.
 type guestClient struct {
 	*appliancetest.Browser
 	env  *testEnv
@@ -73,7 +73,7 @@ func (g guestClient) uploadFile(name string, body []byte) uploadResponse {
 	return a
 }
 
-// interruptUpload sends some bytes more, and then the line is gone.
+// interruptUpload sends n more bytes of an upload and then drops the connection.
 func (g guestClient) interruptUpload(a uploadResponse, body []byte, n int) {
 	some := io.MultiReader(bytes.NewReader(body[a.At:][:n]), iotest.ErrReader(io.ErrUnexpectedEOF))
 	if _, err := g.Send(g.env.t.Context(), "PUT", fmt.Sprintf("%s/uploads/%s?at=%d", g.link.publicURL, a.ID, a.At), some, "Content-Type", "application/octet-stream"); err == nil {
@@ -82,7 +82,8 @@ func (g guestClient) interruptUpload(a uploadResponse, body []byte, n int) {
 	time.Sleep(time.Second)
 }
 
-// uploadByForm sends pairs of a name and a content without scripts.
+// uploadByForm uploads files through the form that works without scripts. The arguments are pairs
+// of a file name and its content.
 func (g guestClient) uploadByForm(files ...string) appliancetest.Response {
 	var b bytes.Buffer
 	w := multipart.NewWriter(&b)
@@ -95,7 +96,8 @@ func (g guestClient) uploadByForm(files ...string) appliancetest.Response {
 	return g.Do("POST", g.link.publicURL+"/add", &b, "Content-Type", w.FormDataContentType(), "Origin", "null")
 }
 
-// albumFileSizes returns the files of the album by their paths, all of which must be Ada's.
+// albumFileSizes returns the sizes of the album's files by path. It checks that Ada is the author
+// of every entry.
 func (c *testEnv) albumFileSizes(at *appliancetest.Box) map[string]int {
 	sizes := map[string]int{}
 	for info, err := range c.openSpace(at, c.albumName).Find(c.t.Context(), "/", catalog.Query{}) {
@@ -136,11 +138,11 @@ func TestGuestUpload_EndToEnd(t *testing.T) {
 			may.interruptUpload(a, video, 70_000)
 		}
 		a := may.beginUpload("dance.mp4", len(video))
-		may.TargetBox = dale // which has no copy
+		may.TargetBox = dale // this box has no replica of the album
 		if a = may.sendRemainder(a, video); !a.Again {
 			c.t.Fatalf("at another house: %+v", a)
 		}
-		for _, at := range []*appliancetest.Box{dale, dale, c.mill} { // the answer is lost, twice
+		for _, at := range []*appliancetest.Box{dale, dale, c.mill} { // simulates a response that is lost twice
 			if may.TargetBox = at; !may.uploadFile("dance.mp4", video).Done {
 				c.t.Fatalf("not done at %s", at.Name)
 			}
@@ -184,7 +186,7 @@ func TestGuestUpload_EndToEnd(t *testing.T) {
 			}
 		}
 		theirs := strings.Replace(hers[0], "/photo/", "/get/", 1)
-		c.assertPage(ada.Post(l.manageURL), 422, "neither show nor take") // who stops the sending does not mean to show all
+		c.assertPage(ada.Post(l.manageURL), 422, "neither show nor take") // disabling uploads must not implicitly enable viewing
 		c.assertPage(namesake.Get(theirs), 404)
 		c.assertPage(ada.Post(l.manageURL, "send", "on", "look", "on"), 200, "The link is changed.")
 		c.assertPage(namesake.Get(theirs), 200)

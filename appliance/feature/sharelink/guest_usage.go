@@ -13,12 +13,12 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// guestUploadState is what a box has in memory of all that guests send.
+// guestUploadState holds a box's in-memory state for all guest uploads.
 type guestUploadState struct {
 	uploads    *upload.Manager
-	commitLock chan struct{} // full while a file gets its name
+	commitLock chan struct{} // held while an uploaded file is added to its album
 
-	mu            sync.Mutex // guards what follows
+	mu            sync.Mutex // guards the fields below
 	filesByLink   map[KeyHash]*guestFolder
 	trafficByLink map[KeyHash]*trafficCounter
 }
@@ -27,6 +27,7 @@ func newGuestUploadState() *guestUploadState {
 	return &guestUploadState{uploads: upload.NewManager(nil), commitLock: make(chan struct{}, 1), filesByLink: map[KeyHash]*guestFolder{}, trafficByLink: map[KeyHash]*trafficCounter{}}
 }
 
+// lockCommits acquires commitLock and returns a function that releases it.
 func (g *guestUploadState) lockCommits(ctx context.Context) (unlock func(), err error) {
 	select {
 	case g.commitLock <- struct{}{}:
@@ -36,13 +37,14 @@ func (g *guestUploadState) lockCommits(ctx context.Context) (unlock func(), err 
 	}
 }
 
-// guestFolder is what the guests of one link have in a folder. It does not change.
+// guestFolder is an immutable snapshot of the files that the guests of one link have in a folder.
 type guestFolder struct {
 	digest     catalog.Digest
 	files      []guestFile
-	subfolders map[string]*guestFolder // by path
+	subfolders map[string]*guestFolder // keyed by path
 }
 
+// guestFile is a file that a guest uploaded.
 type guestFile struct {
 	path, guestTag string
 	size           int64
@@ -57,10 +59,11 @@ func (f *guestFolder) forEachFile(fn func(guestFile)) {
 	}
 }
 
-// maxCachedLinks bounds the links whose files are.
+// maxCachedLinks limits the number of links whose guest files are cached.
 const maxCachedLinks = 32
 
-// guestFiles returns what the album has of this link's guests, wherever the host has moved it. It lists only folders that have changed.
+// guestFiles returns the files in the album that this link's guests uploaded, wherever the host has
+// moved them. It lists only the folders that have changed since the previous call.
 func (v *Visit) guestFiles(ctx context.Context) (*guestFolder, error) {
 	g := v.manager.guests
 	top, err := v.files.Stat(ctx, "/")
@@ -101,7 +104,7 @@ func (v *Visit) scanGuestFolder(ctx context.Context, dir space.Info, old *guestF
 	return f, err
 }
 
-// GuestUploadPaths returns the paths of what the guest has sent.
+// GuestUploadPaths returns the paths of the files that the current guest has uploaded.
 func (v *Visit) GuestUploadPaths(ctx context.Context) (paths []string, err error) {
 	if !v.AllowUpload || v.Guest.ID == "" {
 		return nil, nil
@@ -117,7 +120,8 @@ func (v *Visit) GuestUploadPaths(ctx context.Context) (paths []string, err error
 	return paths, err
 }
 
-// checkLinkQuota returns ErrUploadLimitReached unless the link takes one more file of a size.
+// checkLinkQuota returns [ErrUploadLimitReached] unless the link can accept one more file of the
+// given size.
 func (v *Visit) checkLinkQuota(ctx context.Context, size int64) error {
 	all, err := v.guestFiles(ctx)
 	if err != nil {
@@ -131,7 +135,8 @@ func (v *Visit) checkLinkQuota(ctx context.Context, size int64) error {
 	return nil
 }
 
-// trafficCounter counts all bytes that came by a link within a week: also those that never became a file lie on the disk for so long.
+// trafficCounter counts all bytes received through a link within a week. Bytes that never became a
+// file count too, because they stay on the disk for that long.
 type trafficCounter struct {
 	windowStart time.Time
 	bytes       int64
@@ -142,7 +147,8 @@ const (
 	maxBytesPerWindow = MaxGuestBytes * 3 / 2
 )
 
-// recordTraffic reports whether so many more may come.
+// recordTraffic records n bytes received through a link and reports whether the link is still
+// within its weekly limit.
 func (g *guestUploadState) recordTraffic(link KeyHash, n int) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -154,7 +160,8 @@ func (g *guestUploadState) recordTraffic(link KeyHash, n int) bool {
 	return g.trafficByLink[link].bytes <= maxBytesPerWindow
 }
 
-// limitTraffic returns a body that ends with ErrUploadLimitReached.
+// limitTraffic wraps a request body so that reading fails with [ErrUploadLimitReached] once the
+// link exceeds its weekly limit.
 func (v *Visit) limitTraffic(body io.Reader) io.Reader { return trafficLimitedReader{body, v} }
 
 type trafficLimitedReader struct {
@@ -162,7 +169,7 @@ type trafficLimitedReader struct {
 	visit *Visit
 }
 
-// Read reads and counts.
+// Read reads from the body and counts the bytes toward the link's weekly limit.
 func (c trafficLimitedReader) Read(b []byte) (int, error) {
 	n, err := c.body.Read(b)
 	if !c.visit.manager.guests.recordTraffic(c.visit.Hash, n) {

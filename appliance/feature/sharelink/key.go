@@ -14,22 +14,25 @@ import (
 	"time"
 )
 
-// SecretStore are those of the circle; *vault.Vault has them.
+// SecretStore stores the secrets of the circle. It is implemented by [vault.Vault].
 type SecretStore interface {
 	Names(below string) ([]string, error)
 	Get(name string) ([]byte, error)
 	Put(ctx context.Context, name string, value []byte) error
-	// WaitUntilSecretShared waits until all boxes can read them, or ctx ends.
+	// WaitUntilSecretShared waits until all boxes can read the secrets or ctx is done.
 	WaitUntilSecretShared(ctx context.Context)
 }
 
-// secretsPrefix is where those are from which keys follow: one, or more if two boxes made the first in the same moment.
+// secretsPrefix is the vault prefix of the secrets from which link keys are derived. There is one
+// such secret, or several if two boxes created the first one concurrently.
 const secretsPrefix = "links"
 
-// secretSpreadTimeout is how long the first link waits for the other boxes to get the secret.
+// secretSpreadTimeout is how long the creation of the first link waits for the other boxes to
+// receive the secret.
 const secretSpreadTimeout = 4 * time.Second
 
-// linkKey is what opens a link. In an address it is 26 letters and digits of any case.
+// linkKey is the secret that opens a link. In a URL it is written as 26 case-insensitive letters
+// and digits.
 type linkKey [16]byte
 
 func keyEncoding() *base32.Encoding { return base32.StdEncoding.WithPadding(base32.NoPadding) }
@@ -44,7 +47,8 @@ func parseKey(text string) (k linkKey, ok bool) {
 
 func (k linkKey) hash() KeyHash { return sha256.Sum256(append([]byte("redhen link\x00"), k[:]...)) }
 
-// computeMAC returns 32 bytes for a purpose, which only who knows the secret can make.
+// computeMAC returns a 32-byte HMAC-SHA256 of message for the given purpose. Only a holder of
+// secret can compute it.
 func computeMAC(secret []byte, purpose, message string) []byte {
 	h := hmac.New(sha256.New, secret)
 	h.Write([]byte(purpose + "\x00" + message))
@@ -55,6 +59,8 @@ func deriveKey(secret []byte, salt [16]byte) linkKey {
 	return linkKey(computeMAC(secret, "key", string(salt[:])))
 }
 
+// deriveSalt derives the salt of a link from an idempotency key. If that key is shorter than 16
+// bytes, the salt is random.
 func deriveSalt(k Link, idempotencyKey string) [16]byte {
 	if len(idempotencyKey) < 16 {
 		idempotencyKey = rand.Text()
@@ -62,7 +68,8 @@ func deriveSalt(k Link, idempotencyKey string) [16]byte {
 	return [16]byte(computeMAC([]byte(idempotencyKey), "salt", fmt.Sprint(k.CreatedBy, k.Space, k.Node)))
 }
 
-// getOrCreateSecret returns one for a new key, and makes it if the circle has none that this box can read.
+// getOrCreateSecret returns the secret from which to derive a new key. It creates one if the circle
+// has none that this box can read.
 func (l *Manager) getOrCreateSecret(ctx context.Context) ([]byte, error) {
 	if known := l.readSecrets(); len(known) > 0 {
 		return known[0], nil
@@ -78,7 +85,7 @@ func (l *Manager) getOrCreateSecret(ctx context.Context) ([]byte, error) {
 }
 
 func (l *Manager) readSecrets() (list [][]byte) {
-	names, _ := l.cfg.Secrets.Names(secretsPrefix) // what cannot be read is as good as none
+	names, _ := l.cfg.Secrets.Names(secretsPrefix) // secrets that cannot be read are treated as absent
 	for _, name := range names {
 		if secret, err := l.cfg.Secrets.Get(name); err == nil {
 			list = append(list, secret)
@@ -87,8 +94,8 @@ func (l *Manager) readSecrets() (list [][]byte) {
 	return list
 }
 
-// URLKey returns the key of a link for its address. False: this box does not have the secret with which it was
-// made; the link opens all the same.
+// URLKey returns the key of a link for use in its URL. It returns false if this box lacks the
+// secret from which the key was derived. The link still opens in that case.
 func (l *Manager) URLKey(k Link) (string, bool) {
 	for _, secret := range l.readSecrets() {
 		if key := deriveKey(secret, k.Salt); key.hash() == k.Hash {
@@ -98,8 +105,9 @@ func (l *Manager) URLKey(k Link) (string, bool) {
 	return "", false
 }
 
-// pathCipher turns paths into tokens, and back. A token is the same at every box, tells nothing of its
-// path, and cannot be made up: it is AES-GCM with a nonce that follows from the path.
+// pathCipher converts paths to opaque tokens and back. A token is the same at every box, reveals
+// nothing about its path, and cannot be forged. It is the path encrypted with AES-GCM, using a
+// nonce derived from the path.
 type pathCipher struct {
 	secret []byte
 	aead   cipher.AEAD
@@ -107,7 +115,7 @@ type pathCipher struct {
 
 func newPathCipher(k Link) pathCipher {
 	secret := computeMAC(k.Salt[:], "paths", string(k.Hash[:]))
-	block, _ := aes.NewCipher(computeMAC(secret, "cipher", "")) // 32 bytes are a key
+	block, _ := aes.NewCipher(computeMAC(secret, "cipher", "")) // never fails: 32 bytes is a valid key size
 	aead, _ := cipher.NewGCM(block)
 	return pathCipher{secret, aead}
 }

@@ -1,5 +1,6 @@
-// Package sharelink lets people outside the circle see an album, a folder or a file, and send photos,
-// by an address with a key in it. DESIGN.md has the rules.
+// Package sharelink implements share links: URLs that contain a secret key. A link lets people
+// outside the circle view an album, a folder or a file, or upload photos to an album. DESIGN.md
+// describes the rules.
 package sharelink
 
 import (
@@ -17,60 +18,67 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// MinFormatLevel is the level of formats from which on there are links.
+// MinFormatLevel is the lowest format level that supports links. The format level states which
+// formats all boxes of the circle can read.
 const MinFormatLevel = 2
 
-// DefaultLifetime is how long a link holds unless its maker says otherwise.
+// DefaultLifetime is how long a link is valid unless its creator chooses otherwise.
 const DefaultLifetime = 30 * 24 * time.Hour
 
-// Why a link does not open, or cannot be made; beside the errors of package space.
+// Errors for which a link does not open or cannot be created, in addition to those of package
+// space.
 var (
-	// ErrLinkGone: there is no such link, or it is over. Visitors are not told which.
+	// ErrLinkGone indicates that the link does not exist, was revoked, or has expired. Visitors are
+	// not told which.
 	ErrLinkGone = errors.New("link: ended")
-	// ErrSuspended: this box cannot know whether it was ended.
+	// ErrSuspended indicates that this box cannot know whether the link has been revoked.
 	ErrSuspended = errors.New("link: rests")
-	// ErrTimeUnknown: it has an end, and this box does not know what time it is.
+	// ErrTimeUnknown indicates that the link has an expiry time and that this box does not know the
+	// current time.
 	ErrTimeUnknown = errors.New("link: the time is not known")
-	// ErrNoPermissions: it would neither show nor take anything.
+	// ErrNoPermissions indicates that the link would allow neither viewing nor uploading.
 	ErrNoPermissions = errors.New("link: allows nothing")
-	// ErrPartitioned: too few houses are in reach to make or change one.
+	// ErrPartitioned indicates that too few houses are reachable to create or change a link.
 	ErrPartitioned = fmt.Errorf("link: %w", space.ErrTooFewHouses)
 )
 
-// CircleState is the records of the circle; *raftnode.Node has them.
+// CircleState provides access to the circle state. It is implemented by [raftnode.Node].
 type CircleState interface {
 	ViewCircleState(func(circlestate.View) error) error
 	ProposeCommand(context.Context, circlestate.Command) (circlestate.Outcome, error)
 	CircleChanged() <-chan struct{}
 	Partitioned() bool
-	// Barrier returns when this box knows all that a majority had decided when it was called.
+	// Barrier waits until this box has applied everything that a majority had committed at the time
+	// of the call.
 	Barrier(context.Context) error
-	// AgreedTime is the time as the boxes agree on it.
+	// AgreedTime returns the current time as agreed among the boxes.
 	AgreedTime() time.Time
 }
 
-// SpaceOpener gives views of files.
+// SpaceOpener opens views of spaces.
 type SpaceOpener interface {
-	// As returns that of a person.
+	// As returns a view of a space with the rights of the given account.
 	As(ident.AccountID, ident.ShardID) (*space.FS, error)
-	// ReadOnlySpace returns one that only reads, and has no hearts and comments.
+	// ReadOnlySpace returns a read-only view of a space without favourites and comments.
 	ReadOnlySpace(ident.ShardID) (*space.FS, error)
 }
 
-// Config is what Links stand on. All fields are needed.
+// Config holds the dependencies of a Manager. All fields are required.
 type Config struct {
 	Node    CircleState
 	Spaces  SpaceOpener
 	Secrets SecretStore
 	Hasher  *account.Hasher
-	// KnownPastTime returns a time that is known to have been, whatever the clock says.
+	// KnownPastTime returns a time that is known to be in the past, regardless of the local clock.
 	KnownPastTime func() time.Time
-	// RevocationsFile keeps the ends that the circle has not heard of yet.
+	// RevocationsFile is the path of the file that stores the revocations that the circle has not
+	// committed yet.
 	RevocationsFile string
 	Logger          *slog.Logger
 }
 
-// Manager are those of a circle, at one box. They are safe for concurrent use.
+// Manager creates, opens and revokes the links of a circle at one box. It is safe for concurrent
+// use.
 type Manager struct {
 	cfg             Config
 	quorum          *quorumTracker
@@ -80,31 +88,36 @@ type Manager struct {
 	guests          *guestUploadState
 }
 
-// New returns the Links of a box. Those that nobody opens rest unless Run runs.
+// New returns the Manager of a box. Unless [Manager.Run] is running, links that have no visitors
+// become suspended.
 func New(cfg Config) *Manager {
 	return &Manager{cfg: cfg, quorum: newQuorumTracker(cfg), revocations: openRevocationQueue(cfg.RevocationsFile, cfg.Logger), redactions: newRedactionCache(), guests: newGuestUploadState()}
 }
 
-// KeyHash is that of a link's key, and names it among those who may end it.
+// KeyHash is the hash of a link's key. It identifies the link to the users who may revoke it.
 type KeyHash = [32]byte
 
-// Link is one with what people read of it.
+// Link is the stored record of a link together with the details that are shown to users.
 type Link struct {
 	circlestate.ShareLink
-	// SpaceName stands in the addresses of the circle's pages.
+	// SpaceName is the name of the space as it appears in the URLs of the web interface.
 	SpaceName string
-	// AlbumTitle is the title of the album or shared folder; empty for something of a person's own. Listed tells a shared folder.
+	// AlbumTitle is the title of the album or shared folder. It is empty for a link into a user's
+	// personal space. IsSharedFolder distinguishes a shared folder from an album.
 	AlbumTitle     string
 	IsSharedFolder bool
-	// Host is who made it, or has the space since they left; HostName is what people call them.
+	// Host is the creator of the link, or the owner of the space if the creator has left. HostName
+	// is the host's display name.
 	Host     ident.AccountID
 	HostName string
-	// CreatorName is what people call who made it, also when they have left.
+	// CreatorName is the display name of the link's creator, even if the creator has left.
 	CreatorName string
-	// RevocationPending says that it was ended at this box, and the circle has yet to hear of that.
+	// RevocationPending reports that the link was revoked at this box and that the circle has not
+	// committed the revocation yet.
 	RevocationPending bool
 }
 
+// linkFromRecord builds a Link from a stored record and the circle state.
 func (l *Manager) linkFromRecord(v circlestate.View, record circlestate.ShareLink) Link {
 	sp, _ := v.Space(record.Space)
 	k := Link{ShareLink: record, SpaceName: sp.Name, IsSharedFolder: sp.IsSharedFolder, Host: record.CreatedBy, RevocationPending: l.revocations.contains(record.Hash)}
@@ -120,10 +133,11 @@ func (l *Manager) linkFromRecord(v circlestate.View, record circlestate.ShareLin
 	return k
 }
 
-// IsWholeSpace reports whether it leads to a whole album or shared folder.
+// IsWholeSpace reports whether the link points to an entire album or shared folder.
 func (k Link) IsWholeSpace() bool { return k.Node == [16]byte{} }
 
-// ListForUser returns the links into all that a person cares for, the newest first, also those that are over.
+// ListForUser returns the links into all spaces that a user manages, newest first. It includes
+// expired links.
 func (l *Manager) ListForUser(user ident.AccountID) (list []Link, err error) {
 	err = l.cfg.Node.ViewCircleState(func(v circlestate.View) error {
 		for _, sp := range v.SpacesOf(user) {
@@ -142,7 +156,8 @@ func (l *Manager) ListForUser(user ident.AccountID) (list []Link, err error) {
 	return list, err
 }
 
-// Get returns one of those that Of lists, ErrLinkGone for any other.
+// Get returns one of the links that [Manager.ListForUser] lists. It returns [ErrLinkGone] for any
+// other hash.
 func (l *Manager) Get(user ident.AccountID, hash KeyHash) (k Link, err error) {
 	err = l.cfg.Node.ViewCircleState(func(v circlestate.View) error {
 		record, ok := v.ShareLink(hash)
@@ -155,7 +170,8 @@ func (l *Manager) Get(user ident.AccountID, hash KeyHash) (k Link, err error) {
 	return k, err
 }
 
-// ResolveTarget returns what a link leads to, space.ErrNotFound when that was removed.
+// ResolveTarget returns the file or folder that a link points to. It returns [space.ErrNotFound] if
+// the target was deleted.
 func (l *Manager) ResolveTarget(ctx context.Context, k Link) (space.Info, error) {
 	fs, err := l.cfg.Spaces.ReadOnlySpace(k.Space)
 	if err != nil {

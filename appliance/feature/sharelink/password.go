@@ -12,11 +12,13 @@ import (
 	"redhen/appliance/account"
 )
 
-// MaxWrongPasswordsPerHour is how many wrong passwords one link takes within an hour, at one box.
+// MaxWrongPasswordsPerHour is the number of wrong passwords that one box accepts for one link
+// within an hour.
 const MaxWrongPasswordsPerHour = 10
 
-// Unlock checks a password, and returns what the browser is to show from then on. Errors are
-// account.ErrWrongCredentials and *account.ThrottledError.
+// Unlock checks the password of a link and returns a proof that the browser presents on later
+// requests. It returns [account.ErrWrongCredentials] for a wrong password and an
+// [account.ThrottledError] after too many attempts.
 func (v *Visit) Unlock(ctx context.Context, password string) (proof string, err error) {
 	at, wait := v.manager.passwordLimiter.recordAttempt(v.Hash)
 	if wait > 0 {
@@ -32,23 +34,26 @@ func (v *Visit) Unlock(ctx context.Context, password string) (proof string, err 
 	return v.passwordProof(), nil
 }
 
-// passwordProof holds at every box, until the link gets another password.
+// passwordProof returns the proof of the link's password. The proof is valid at every box until the
+// password changes.
 func (v *Visit) passwordProof() string {
 	return hex.EncodeToString(computeMAC(v.Password, "proof", v.Key))
 }
 
-// IsUnlockedBy reports whether the link has no password, or Unlock has given this proof.
+// IsUnlockedBy reports whether the link has no password or proof was returned by [Visit.Unlock].
 func (v *Visit) IsUnlockedBy(proof string) bool {
 	return len(v.Password) == 0 || subtle.ConstantTimeCompare([]byte(proof), []byte(v.passwordProof())) == 1
 }
 
-// attemptLimiter are the passwords of the last hour that were wrong, or are being looked at.
+// attemptLimiter records the password attempts of the last hour that failed or are still being
+// checked.
 type attemptLimiter struct {
-	mu       sync.Mutex // guards at
+	mu       sync.Mutex // guards attempts
 	attempts map[KeyHash][]time.Time
 }
 
-// recordAttempt counts one, or says how long it has to wait.
+// recordAttempt records an attempt and returns its time. If the limit has been reached, it instead
+// returns how long the caller must wait.
 func (t *attemptLimiter) recordAttempt(link KeyHash) (at time.Time, wait time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -65,6 +70,7 @@ func (t *attemptLimiter) recordAttempt(link KeyHash) (at time.Time, wait time.Du
 	return at, 0
 }
 
+// forgetAttempt removes an attempt that should not count as a wrong password.
 func (t *attemptLimiter) forgetAttempt(link KeyHash, at time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -10,33 +10,37 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// MaxTimeWithoutQuorum is how long links open at a box after it has last caught up with a majority.
+// MaxTimeWithoutQuorum is how long a box keeps opening links after it last caught up with a
+// majority of the circle.
 const MaxTimeWithoutQuorum = time.Hour
 
 const (
-	quorumCacheTTL         = 500 * time.Millisecond // for so long a visitor is let in by what this box knows, without asking
-	quorumTimeout          = 2 * time.Second        // for the answer
-	suspendedQuorumTimeout = 8 * time.Second        // for it, where links would rest without: the houses may be choosing who leads
-	quorumRetryDelay       = 10 * time.Second       // after none came, visitors do not wait for so long
-	quorumRefreshInterval  = 2 * time.Minute        // without visitors, while there are links
+	quorumCacheTTL         = 500 * time.Millisecond // visitors are admitted without a new check for this long
+	quorumTimeout          = 2 * time.Second        // how long a visitor waits for a quorum check
+	suspendedQuorumTimeout = 8 * time.Second        // the same if links would be suspended: an election may be running
+	quorumRetryDelay       = 10 * time.Second       // after a failed check, visitors do not wait for this long
+	quorumRefreshInterval  = 2 * time.Minute        // between checks without visitors, while links exist
 )
 
-// quorumTracker knows when this box was last sure of what the circle has decided. It is not kept over
-// a restart: no clock of a box tells for how long that was off.
+// quorumTracker records when this box last confirmed that it has everything the circle has
+// committed. The time is not persisted across restarts, because a box has no clock that shows how
+// long it was switched off.
 type quorumTracker struct {
 	cfg       Config
-	checkLock chan struct{} // full while the question is under way
+	checkLock chan struct{} // held while a check is in progress
 
-	mu            sync.Mutex // guards what follows
-	lastConfirmed time.Time  // when the last question was asked that a majority answered
-	lastFailed    time.Time  // when one last had no answer
+	mu            sync.Mutex // guards the fields below
+	lastConfirmed time.Time  // start of the last check that a majority answered
+	lastFailed    time.Time  // when a check last failed
 }
 
 func newQuorumTracker(cfg Config) *quorumTracker {
 	return &quorumTracker{cfg: cfg, checkLock: make(chan struct{}, 1)}
 }
 
-// elapsedSince goes by the clock that says more: the running time stands still while a machine sleeps, and the date may be set back.
+// elapsedSince returns the time elapsed since t according to the monotonic clock or the wall clock,
+// whichever gives more. The monotonic clock stops while the machine sleeps, and the wall clock may
+// be set back.
 func elapsedSince(t time.Time) time.Duration {
 	return max(time.Since(t), time.Now().Round(0).Sub(t.Round(0)))
 }
@@ -47,13 +51,14 @@ func (c *quorumTracker) lastCheckTimes() (confirmed, failed time.Time) {
 	return c.lastConfirmed, c.lastFailed
 }
 
-// isSuspended reports whether links do.
+// isSuspended reports whether links are suspended because the last confirmation is too old.
 func (c *quorumTracker) isSuspended() bool {
 	confirmed, _ := c.lastCheckTimes()
 	return elapsedSince(confirmed) >= MaxTimeWithoutQuorum
 }
 
-// refresh catches up, unless that was done or tried just now.
+// refresh catches up with a majority of the circle, unless a check succeeded or failed very
+// recently.
 func (c *quorumTracker) refresh(ctx context.Context) {
 	calledAt := time.Now()
 	canSkip := func() bool {
@@ -74,6 +79,7 @@ func (c *quorumTracker) refresh(ctx context.Context) {
 	}
 }
 
+// checkQuorum runs one quorum check and records its result.
 func (c *quorumTracker) checkQuorum(ctx context.Context) {
 	startedAt, wait := time.Now(), quorumTimeout
 	if c.isSuspended() {
@@ -90,7 +96,8 @@ func (c *quorumTracker) checkQuorum(ctx context.Context) {
 	c.lastFailed = time.Now()
 }
 
-// recordConfirmation notes that this box has all that a majority had decided when something was asked of it.
+// recordConfirmation records that this box has everything that a majority had committed at the time
+// startedAt.
 func (c *quorumTracker) recordConfirmation(startedAt time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -99,7 +106,8 @@ func (c *quorumTracker) recordConfirmation(startedAt time.Time) {
 	}
 }
 
-// waitForPropagation waits until every box in reach must have asked again before it lets a visitor in.
+// waitForPropagation waits for quorumCacheTTL. After that time, every reachable box has to repeat
+// its quorum check before it admits a visitor.
 func waitForPropagation(ctx context.Context) error {
 	select {
 	case <-time.After(quorumCacheTTL):
@@ -109,25 +117,27 @@ func waitForPropagation(ctx context.Context) error {
 	}
 }
 
-// trustedNow returns the time, and whether it is known: the clock was ever set, and is behind neither
-// what other boxes have signed nor the making of a link, in Unix milliseconds.
+// trustedNow returns the current time and whether that time can be trusted. It can be trusted if
+// the clock has ever been set and is behind neither the times that other boxes have signed nor
+// createdMillis, the link's creation time in Unix milliseconds.
 func (l *Manager) trustedNow(createdMillis int64) (now time.Time, known bool) {
 	now = l.cfg.Node.AgreedTime()
 	soon := now.Add(clock.MaxSkew)
 	return now, now.Unix() >= clock.MinValidUnixTime && !soon.Before(l.cfg.KnownPastTime()) && soon.UnixMilli() >= createdMillis
 }
 
-// IsExpired reports whether the end of a link is known to have come.
+// IsExpired reports whether a link is known to have expired.
 func (l *Manager) IsExpired(k Link) bool { return k.IsExpired(l.cfg.Node.AgreedTime().UnixMilli()) }
 
-// IsSuspended reports whether no link opens at this box, because it has been without the others for too long.
+// IsSuspended reports whether this box opens no links because it has been out of contact with a
+// majority for too long.
 func (l *Manager) IsSuspended(ctx context.Context) bool {
 	l.quorum.refresh(ctx)
 	return l.quorum.isSuspended()
 }
 
-// Run keeps links open while a majority is in reach, and tells the circle of those that were
-// ended here, until ctx ends. It returns nil.
+// Run keeps links from being suspended while a majority is reachable, and proposes the revocations
+// that were made locally. It runs until ctx is done and always returns nil.
 func (l *Manager) Run(ctx context.Context) error {
 	defer l.guests.uploads.Close()
 	for {
@@ -153,10 +163,10 @@ func (l *Manager) Run(ctx context.Context) error {
 	}
 }
 
-// hasActiveLinks reports whether the circle has a link that is not over.
+// hasActiveLinks reports whether the circle has a link that has not expired.
 func (l *Manager) hasActiveLinks() (has bool) {
 	now := l.cfg.Node.AgreedTime().UnixMilli()
-	_ = l.cfg.Node.ViewCircleState(func(v circlestate.View) error { // without a circle there is none
+	_ = l.cfg.Node.ViewCircleState(func(v circlestate.View) error { // without a circle there are no links
 		has = v.Level() >= MinFormatLevel && slices.ContainsFunc(v.Spaces(), func(sp circlestate.Space) bool {
 			return slices.ContainsFunc(v.ShareLinks(sp.ID), func(k circlestate.ShareLink) bool { return !k.IsExpired(now) })
 		})

@@ -10,12 +10,14 @@ import (
 	"redhen/appliance/feature/sharelink"
 )
 
-// Rule: of two houses the one that is left opens a link for an hour, and again when the other is known to be gone.
+// TestLink_SuspendedAfterLosingOneOfTwoHouses checks that when one of two houses is lost, the other
+// opens a link for an hour. It opens the link again after a takeover has declared the first house
+// lost.
 func TestLink_SuspendedAfterLosingOneOfTwoHouses(t *testing.T) {
 	runInCircle(t, 2, func(c *testEnv) {
 		ada := c.oak.LoggedInBrowser("ada")
 		l := c.createLink(ada)
-		time.Sleep(5 * time.Minute) // nobody looks
+		time.Sleep(5 * time.Minute) // no visitors during this time
 		c.oak.Destroy()
 		time.Sleep(sharelink.MaxTimeWithoutQuorum - 3*time.Minute)
 		c.assertOpens(l, c.mill)

@@ -18,12 +18,13 @@ const (
 	timeUnknownMessage = "does not know what day it is"
 )
 
-// Rule: of three houses the two that are left open a link at once and for good, until its end or one press.
+// TestLink_OpensAfterLosingOneOfThreeHouses checks that when one of three houses is lost, the other
+// two open a link immediately and keep doing so until it expires or is revoked.
 func TestLink_OpensAfterLosingOneOfThreeHouses(t *testing.T) {
 	runInCircle(t, 3, func(c *testEnv) {
 		ada := c.oak.LoggedInBrowser("ada")
 		lasting, short := c.createLink(ada), c.createLink(ada)
-		c.assertOpens(lasting, c.hill) // in the moment in which it is made
+		c.assertOpens(lasting, c.hill) // immediately after the link is created
 		list, err := c.oak.ShareLinks().ListForUser(c.ada)
 		if c.must(err); time.Until(time.UnixMilli(list[0].ExpiresAt)).Round(time.Minute) != 30*24*time.Hour {
 			c.t.Errorf("it ends at %v", time.UnixMilli(list[0].ExpiresAt))
@@ -40,7 +41,7 @@ func TestLink_OpensAfterLosingOneOfThreeHouses(t *testing.T) {
 		}
 		c.assertOpens(lasting, c.mill, c.hill)
 
-		ada.TargetBox = c.mill // which never saw the key
+		ada.TargetBox = c.mill // this box has never seen the key
 		c.assertPage(ada.Get("/links"), 200, "Opens until", "Ended on")
 		c.assertPage(ada.Get(lasting.manageURL), 200, lasting.publicURL)
 		c.assertPage(ada.Post(lasting.manageURL+"/end"), 200, "The link has ended.")
@@ -48,7 +49,8 @@ func TestLink_OpensAfterLosingOneOfThreeHouses(t *testing.T) {
 	})
 }
 
-// Rule: a box that has just made a link has heard a majority, whatever comes of its next question.
+// TestCreate_CountsAsQuorumContact checks that creating a link counts as contact with a majority,
+// whatever the result of the next quorum check is.
 func TestCreate_CountsAsQuorumContact(t *testing.T) {
 	runInCircle(t, 2, func(c *testEnv) {
 		done := make(chan error, 1)
@@ -66,8 +68,9 @@ func TestCreate_CountsAsQuorumContact(t *testing.T) {
 	})
 }
 
-// Rule: what was ended opens nowhere after an hour, and a restart does not renew the hour. What
-// was ended at a house that is apart is ended everywhere when that is back, also after a power cut.
+// TestRevoke_DuringPartition checks that a revoked link opens nowhere after an hour, and that a
+// restart does not renew that hour. It also checks that a revocation at a partitioned house takes
+// effect everywhere once the house reconnects, even after a power cut.
 func TestRevoke_DuringPartition(t *testing.T) {
 	runInCircle(t, 3, func(c *testEnv) {
 		ada := c.oak.LoggedInBrowser("ada")
@@ -106,7 +109,8 @@ func TestRevoke_DuringPartition(t *testing.T) {
 	})
 }
 
-// Rule: a box that does not know the time opens no link that has an end, and the others as ever.
+// TestLink_ExpiringLinkNeedsTrustedClock checks that a box that does not know the time opens no
+// link with an expiry time, and opens other links as usual.
 func TestLink_ExpiringLinkNeedsTrustedClock(t *testing.T) {
 	disk := filepath.Join(t.TempDir(), "oak")
 	var expiring, lasting testLink
@@ -117,7 +121,7 @@ func TestLink_ExpiringLinkNeedsTrustedClock(t *testing.T) {
 		c.oak.Stop()
 		c.must(os.CopyFS(disk, os.DirFS(c.oak.StateDir)))
 	})
-	for _, clock := range []time.Time{{}, simulatedNow().AddDate(0, 0, -1)} { // never set, and behind
+	for _, clock := range []time.Time{{}, simulatedNow().AddDate(0, 0, -1)} { // a clock that was never set, and one that is behind
 		synctest.Test(t, func(t *testing.T) {
 			time.Sleep(time.Until(clock))
 			c := newEmptyEnv(t)

@@ -17,8 +17,10 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Revoke ends a link for good. Everywhere is false when too few houses are in reach: then it is ended at this
-// box, also over a restart, and at the others as soon as they are. One that has ended already is no fault.
+// Revoke permanently revokes a link. Revoking a link that is already revoked is not an error.
+//
+// If too few houses are reachable, everywhere is false. The link is then revoked at this box, even
+// across a restart, and at the other boxes as soon as they become reachable.
 func (l *Manager) Revoke(ctx context.Context, user ident.AccountID, hash KeyHash) (everywhere bool, err error) {
 	k, err := l.Get(user, hash)
 	if errors.Is(err, ErrLinkGone) {
@@ -37,13 +39,14 @@ func (l *Manager) revoke(ctx context.Context, k Link) (everywhere bool, err erro
 	return false, l.revocations.add(drop)
 }
 
-// flushRevocations reports whether the circle knows of all that were ended here.
+// flushRevocations proposes the revocations that so far apply only at this box. It reports whether
+// the circle has committed all of them.
 func (l *Manager) flushRevocations(ctx context.Context) bool {
 	for _, drop := range l.revocations.all() {
 		attemptCtx, cancel := context.WithTimeout(ctx, 3*time.Second)
 		err := l.commitCommand(attemptCtx, circlestate.Command{DropLink: &drop})
 		cancel()
-		if err == nil || errors.Is(err, space.ErrNotFound) { // its space is gone
+		if err == nil || errors.Is(err, space.ErrNotFound) { // ErrNotFound: the link's space was deleted
 			err = l.revocations.remove(drop)
 		}
 		if err != nil {
@@ -53,18 +56,20 @@ func (l *Manager) flushRevocations(ctx context.Context) bool {
 	return true
 }
 
-// The file has, for each, the space (8 bytes, big-endian) and the hash.
+// For each revoked link, the file holds the space ID (8 bytes, big-endian) followed by the link's
+// hash.
 const (
 	revocationRecordSize  = 8 + len(KeyHash{})
 	maxPendingRevocations = 1 << 14
 )
 
-// revocationQueue are the links that were ended at this box while the circle could not decide.
+// revocationQueue is the persistent list of links that were revoked at this box while the circle
+// could not commit the revocation.
 type revocationQueue struct {
 	path  string
-	added chan struct{} // capacity 1
+	added chan struct{} // signalled by add; capacity 1
 
-	mu      sync.Mutex // guards list, and is held while the file is written
+	mu      sync.Mutex // guards pending and is held while the file is written
 	pending []circlestate.DropLink
 }
 
@@ -101,7 +106,7 @@ func (e *revocationQueue) add(drop circlestate.DropLink) error {
 
 func (e *revocationQueue) remove(drop circlestate.DropLink) error { return e.update(drop) }
 
-// update takes one off the list, and puts others on it.
+// update removes toRemove from the list, appends toAdd, and writes the result to disk.
 func (e *revocationQueue) update(toRemove circlestate.DropLink, toAdd ...circlestate.DropLink) (err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

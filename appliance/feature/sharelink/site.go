@@ -9,21 +9,22 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// IsKey reports whether a text has the form of a key.
+// IsKey reports whether text has the form of a link key.
 func IsKey(text string) bool {
 	_, ok := parseKey(text)
 	return ok
 }
 
-// KeyOpensSite reports whether a key is that of a site's link. Such a link has no end and never rests: at a box that is
-// apart it opens as that box knows it, like the site itself.
+// KeyOpensSite reports whether text is the key of a link to the given site. A site link never
+// expires and is never suspended. A partitioned box opens it according to its local state, as it
+// does the site itself.
 func (l *Manager) KeyOpensSite(ctx context.Context, text string, site ident.ShardID) bool {
 	key, ok := parseKey(text)
 	if !ok {
 		return false
 	}
 	opens := func() (ok bool) {
-		_ = l.cfg.Node.ViewCircleState(func(v circlestate.View) error { // without records nothing opens
+		_ = l.cfg.Node.ViewCircleState(func(v circlestate.View) error { // if the circle state cannot be read, no link opens
 			record, open := v.UsableShareLink(key.hash(), l.cfg.Node.AgreedTime().UnixMilli())
 			ok = open && record.Space == site
 			return nil
@@ -34,12 +35,13 @@ func (l *Manager) KeyOpensSite(ctx context.Context, text string, site ident.Shar
 		return true
 	}
 	if !l.cfg.Node.Partitioned() {
-		l.quorum.refresh(ctx) // it may have been made just now
+		l.quorum.refresh(ctx) // the link may have been created just now
 	}
 	return opens()
 }
 
-// ListForSite returns the links of a site that a person makes, without those that were ended here.
+// ListForSite returns the links of a site, except those that were revoked at this box. The user
+// must be an editor of the site.
 func (l *Manager) ListForSite(editor ident.AccountID, site ident.ShardID) (list []Link, err error) {
 	err = l.cfg.Node.ViewCircleState(func(v circlestate.View) error {
 		if sp, ok := v.Space(site); !ok || sp.Site == nil || sp.PermissionOf(editor) < circlestate.PermissionManage {
@@ -55,7 +57,7 @@ func (l *Manager) ListForSite(editor ident.AccountID, site ident.ShardID) (list 
 	return list, err
 }
 
-// CreateForSite makes a link to a site, and returns its key.
+// CreateForSite creates a link to a site and returns its key.
 func (l *Manager) CreateForSite(ctx context.Context, editor ident.AccountID, site ident.ShardID) (string, error) {
 	if _, err := l.ListForSite(editor, site); err != nil {
 		return "", err
@@ -79,7 +81,7 @@ func (l *Manager) CreateForSite(ctx context.Context, editor ident.AccountID, sit
 	return key.encode(), nil
 }
 
-// RevokeForSite ends all links of a site, as End does one.
+// RevokeForSite revokes all links of a site, in the same way as [Manager.Revoke].
 func (l *Manager) RevokeForSite(ctx context.Context, editor ident.AccountID, site ident.ShardID) (everywhere bool, err error) {
 	list, err := l.ListForSite(editor, site)
 	everywhere = true

@@ -11,14 +11,15 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Visit is a link that opens, for one request.
+// Visit represents an opened link for the duration of one request.
 type Visit struct {
 	Link
-	// Key is as it stands in its address.
+	// Key is the link's key as it appears in the URL.
 	Key string
-	// Target is what it leads to, once Enter has been called.
+	// Target is the file or folder that the link points to. It is set by [Visit.LoadTarget].
 	Target space.Info
-	// Guest is who has come, at a link that takes photos; zero for nobody yet.
+	// Guest identifies the visitor of a link that accepts uploads. It is zero until the visitor is
+	// known.
 	Guest Guest
 
 	manager *Manager
@@ -26,8 +27,9 @@ type Visit struct {
 	files   *space.FS
 }
 
-// Open returns the link of a key if it opens here and now: else ErrLinkGone, ErrSuspended or ErrTimeUnknown.
-// The caller sees to its password, and then calls Enter.
+// Open returns a Visit for the link that has the given key. If the link does not open at this box
+// now, Open returns [ErrLinkGone], [ErrSuspended] or [ErrTimeUnknown]. The caller must check the
+// link's password and then call [Visit.LoadTarget].
 func (l *Manager) Open(ctx context.Context, text string) (*Visit, error) {
 	key, ok := parseKey(text)
 	if !ok {
@@ -41,6 +43,8 @@ func (l *Manager) Open(ctx context.Context, text string) (*Visit, error) {
 	return &Visit{Link: k, Key: key.encode(), manager: l, tokens: newPathCipher(k)}, nil
 }
 
+// findOpenLink returns the link that has the given hash, and an error if this box may not open it
+// now.
 func (l *Manager) findOpenLink(hash KeyHash) (k Link, err error) {
 	var isSite, ok bool
 	now := l.cfg.Node.AgreedTime().UnixMilli()
@@ -55,7 +59,7 @@ func (l *Manager) findOpenLink(hash KeyHash) (k Link, err error) {
 	switch {
 	case l.revocations.contains(hash):
 		return k, ErrLinkGone
-	case err != nil, l.quorum.isSuspended(): // one that is not known may have been made meanwhile
+	case err != nil, l.quorum.isSuspended(): // an unknown link may have been created in the meantime
 		return k, ErrSuspended
 	case !ok || isSite:
 		return k, ErrLinkGone
@@ -68,7 +72,8 @@ func (l *Manager) findOpenLink(hash KeyHash) (k Link, err error) {
 	return k, nil
 }
 
-// CheckStillValid returns nil while the link opens as it did, for what takes long.
+// CheckStillValid returns nil as long as the link still opens with the same permissions and
+// password. Long-running requests call it to notice a change.
 func (v *Visit) CheckStillValid() error {
 	k, err := v.manager.findOpenLink(v.Hash)
 	if err == nil && (k.AllowView != v.AllowView || k.AllowUpload != v.AllowUpload || k.KeepGeotags != v.KeepGeotags || string(k.Password) != string(v.Password)) {
@@ -77,7 +82,8 @@ func (v *Visit) CheckStillValid() error {
 	return err
 }
 
-// LoadTarget finds what the link leads to; ErrLinkGone when that was removed.
+// LoadTarget finds the file or folder that the link points to. It returns [ErrLinkGone] if the
+// target was deleted.
 func (v *Visit) LoadTarget(ctx context.Context) (err error) {
 	if v.files, err = v.manager.cfg.Spaces.ReadOnlySpace(v.Space); err == nil {
 		v.Target, err = v.manager.ResolveTarget(ctx, v.Link)
@@ -88,13 +94,16 @@ func (v *Visit) LoadTarget(ctx context.Context) (err error) {
 	return err
 }
 
-// Files is the whole space, for the library of photos. Only paths that Path or List gave may be read through it.
+// Files returns a view of the entire space, for use by the photo library. Callers may read only
+// paths that come from [Visit.ResolveToken] or [Visit.List].
 func (v *Visit) Files() *space.FS { return v.files }
 
-// PathToken returns what stands for a path in addresses. Visitors never name a path themselves.
+// PathToken returns the opaque token that stands for a path in URLs. Visitors never specify a path
+// directly.
 func (v *Visit) PathToken(path string) string { return v.tokens.encryptPath(path) }
 
-// ResolveToken returns what a token stands for, space.ErrNotFound unless the visitor may see that now.
+// ResolveToken returns the path that a token stands for. It returns [space.ErrNotFound] unless the
+// visitor is currently allowed to see that path.
 func (v *Visit) ResolveToken(ctx context.Context, token string) (string, error) {
 	path, ok := v.tokens.decryptToken(token)
 	if !ok || !v.IsSharedPath(path) {
@@ -110,7 +119,8 @@ func (v *Visit) ResolveToken(ctx context.Context, token string) (string, error) 
 	return path, err
 }
 
-// IsSharedPath reports whether a clean path is the thing, or in it and not hidden.
+// IsSharedPath reports whether a clean path is the link's target, or lies inside the target and is
+// not hidden.
 func (v *Visit) IsSharedPath(path string) bool {
 	if path == "" || !space.IsWithin(path, v.Target.Path) || !v.Target.IsDir && path != v.Target.Path {
 		return false
@@ -122,7 +132,7 @@ func isHiddenName(name string) bool {
 	return strings.HasPrefix(name, ".") || name != "" && filetype.IsSystemFile(name)
 }
 
-// List returns what a visitor sees in a folder.
+// List returns the entries of a folder that a visitor may see.
 func (v *Visit) List(ctx context.Context, dir string) ([]space.Info, error) {
 	if !v.AllowView || !v.IsSharedPath(dir) {
 		return nil, space.ErrNotFound

@@ -29,7 +29,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// crawl follows every address of a link, and returns the answers.
+// crawl follows every URL below a link and returns the responses by URL.
 func (c *testEnv) crawl(br *appliancetest.Browser, l testLink) map[string]appliancetest.Response {
 	c.t.Helper()
 	pages := map[string]appliancetest.Response{}
@@ -60,7 +60,7 @@ func TestVisit_ExposesOnlySharedContent(t *testing.T) {
 		c.putFile(c.albumName, "/place.avif", c.readSampleWithSecrets("still.avif"))
 		c.putFile(c.albumName, "/old.avi", []byte("RIFF\x10\x00\x00\x00AVI LIST SECRET"))
 		c.putFile(c.albumName, "/odd.png", c.readSampleWithSecrets("still.png")[:len(c.readSampleWithSecrets("still.png"))-4])
-		c.putFile(c.albumName, "/gap.jpg", bytes.Replace(testPhoto(8), []byte("\xff\xdb"), []byte("SECRET\xff\xdb"), 1)) // not understood, but a picture can be made
+		c.putFile(c.albumName, "/gap.jpg", bytes.Replace(testPhoto(8), []byte("\xff\xdb"), []byte("SECRET\xff\xdb"), 1)) // cannot be redacted, but can be decoded
 		c.must(c.oak.Photos().SetFavourite(c.t.Context(), c.openSpace(c.oak, c.albumName), "/one.jpg", true))
 		albumLink, folderLink, fileLink := c.createLink(ada), c.createLink(ada, "space", "ada", "path", "/Shown"), c.createLink(ada, "space", "ada", "path", "/Shown/deep/film.mov")
 
@@ -92,7 +92,8 @@ func TestVisit_ExposesOnlySharedContent(t *testing.T) {
 	})
 }
 
-// checkLinkOutlivesCreator: a link of somebody who has left still names them, and not who has the album now.
+// checkLinkOutlivesCreator checks that the link of a user who has left still names that user, and
+// not the current owner of the album.
 func (c *testEnv) checkLinkOutlivesCreator(zoe *appliancetest.Browser, id ident.AccountID) {
 	c.must(c.oak.Albums().SetMemberRight(c.t.Context(), c.ada, c.albumName, circlestate.Member{Account: id, Permission: circlestate.PermissionManage}))
 	hers := c.createLink(zoe)
@@ -106,7 +107,8 @@ func (c *testEnv) checkLinkOutlivesCreator(zoe *appliancetest.Browser, id ident.
 	}
 }
 
-// checkNoPrivateData: no place, no name but the host's, no heart, no cookie, and nothing that a browser would run.
+// checkNoPrivateData checks that the pages of a link contain no location, no name except the
+// host's, no favourite mark, no cookie, and nothing that a browser would execute.
 func (c *testEnv) checkNoPrivateData(l testLink, zipped ...string) {
 	c.t.Helper()
 	privatePattern := regexp.MustCompile(`SECRET|48\.85|PRIVATE|Henhouse|Oak Street|Aunt|liked|` + c.albumName)
@@ -144,7 +146,8 @@ func (c *testEnv) checkLocationsKept(l testLink) {
 	}
 }
 
-// findRoutesInSource returns all that looks like one in the code of the appliance, so that a new one is tried without anybody's thinking of it.
+// findRoutesInSource returns every string literal in the appliance's source that looks like a
+// route, so that new routes are tested automatically.
 func (c *testEnv) findRoutesInSource() (found []string) {
 	route := regexp.MustCompile(`"((?:[A-Z]+ )?/[a-z.][A-Za-z0-9./{}$_-]*)"`)
 	c.must(filepath.WalkDir("../..", func(file string, _ fs.DirEntry, err error) error {
@@ -163,7 +166,8 @@ func (c *testEnv) findRoutesInSource() (found []string) {
 
 var routeWildcard = regexp.MustCompile(`\{[a-z.]+\}`)
 
-// requestURLsForRoute are ways to ask a route for a file of Ada's, with a key wherever one could stand.
+// requestURLsForRoute returns URLs that request one of Ada's files from a route, with the link key
+// in every position where a key could appear.
 func requestURLsForRoute(route, key string) (list []string) {
 	filled := strings.NewReplacer("{$}", "", "{space}", "ada", "{key}", key, "{path...}", "Private/diary.txt").Replace(route)
 	for _, value := range []string{key, "..%2FPrivate%2Fdiary.txt"} {
@@ -177,7 +181,8 @@ func requestURLsForRoute(route, key string) (list []string) {
 	return slices.Compact(append(list, "/s/"+key+list[0]))
 }
 
-// findLeakingRoutes asks every route, and returns those that tell of what is private.
+// findLeakingRoutes requests every route and returns the requests whose responses reveal private
+// data.
 func (c *testEnv) findLeakingRoutes(br *appliancetest.Browser, routes []string, key string, methods []string, header ...string) (leaking []string, requests int) {
 	for _, route := range routes {
 		routeMethod, pattern, has := strings.Cut(route, " ")
@@ -203,14 +208,15 @@ func (c *testEnv) responseLeaks(br *appliancetest.Browser, method, target string
 	defer cancel()
 	res, err := br.Send(ctx, method, target, nil, header...)
 	if err != nil {
-		return false // it waits for news
+		return false // the route is a long poll
 	}
 	defer res.Body.Close()
 	body, _ := io.ReadAll(res.Body)
 	return strings.Contains(string(body), "PRIVATE") || strings.Contains(string(body), "kiss.jpg")
 }
 
-// checkKeyOpensNothingElse: a key opens its thing, and nothing else at any route of the box.
+// checkKeyOpensNothingElse checks that a key opens its own target and nothing else, at any route of
+// the box.
 func (c *testEnv) checkKeyOpensNothingElse(ada *appliancetest.Browser, l, other testLink) {
 	key, br, routes := path.Base(l.publicURL), c.oak.NewBrowser(), c.findRoutesInSource()
 	before, _ := c.openSpace(c.oak, "ada").Stat(c.t.Context(), "/")
@@ -235,7 +241,7 @@ func (c *testEnv) checkKeyOpensNothingElse(ada *appliancetest.Browser, l, other 
 	c.must(err)
 	tokens := []string{"../../../get/ada/Private/diary.txt", "%2e%2e%2fPrivate%2fdiary.txt", "%252e%252e", "%00", deep + "/../../Private/diary.txt", deep + "A", deep[1:]}
 	for _, at := range []string{"", "/", "/Private/diary.txt", "/Private", "/Shown too/x.txt", "/Shown/../Private/diary.txt", "/Shown/.hidden/x.txt"} {
-		tokens = append(tokens, visit.PathToken(at)) // as if it had once been shown
+		tokens = append(tokens, visit.PathToken(at)) // as if the path had once been shared
 	}
 	for _, endpoint := range []string{"get", "zip", "folder", "photo", "print", "screen"} {
 		for _, token := range tokens {
@@ -255,7 +261,7 @@ func (c *testEnv) checkPasswordProtection(ada *appliancetest.Browser) {
 	if p := br.Get(l.publicURL); p.Status != 403 || strings.Contains(p.Body, "Wedding") || strings.Contains(p.Body, "person ada") {
 		c.t.Errorf("locked: %d %s", p.Status, pageText(p))
 	}
-	form := []string{"Origin", "null", "Content-Type", "application/x-www-form-urlencoded"} // as browsers send it
+	form := []string{"Origin", "null", "Content-Type", "application/x-www-form-urlencoded"} // the headers that browsers send
 	c.assertPage(br.Do("POST", l.publicURL+"/password", strings.NewReader("password=rice"), append(form, "Sec-Fetch-Site", "cross-site")...), 403)
 	front := br.Do("POST", l.publicURL+"/password", strings.NewReader("password=rice"), form...)
 	thumbnailURL, thief := c.findMatches(front, `src="([^"]*/print/[^"]*)"`)[0], c.oak.NewBrowser()
@@ -273,7 +279,8 @@ func (c *testEnv) checkPasswordProtection(ada *appliancetest.Browser) {
 	c.assertPage(br.Get(thumbnailURL), 403)
 }
 
-// checkLinkFollowsFile: a link goes with its file, in ranges too, and not with its name.
+// checkLinkFollowsFile checks that a link follows its file rather than the file's name, and that
+// range requests work.
 func (c *testEnv) checkLinkFollowsFile(l testLink) {
 	br, own := c.oak.NewBrowser(), c.openSpace(c.oak, "ada")
 	_, err := own.Move(c.t.Context(), "/Shown/deep/film.mov", "/moved.mov", space.MoveOptions{})
@@ -288,13 +295,14 @@ func (c *testEnv) checkLinkFollowsFile(l testLink) {
 	c.assertGone(l, c.oak)
 }
 
-// checkBandwidthLimit: visitors from the internet share a part of the line, and what is under way ends with its link.
+// checkBandwidthLimit checks that visitors from the internet share a fraction of the uplink, and
+// that a download in progress stops when its link is revoked.
 func (c *testEnv) checkBandwidthLimit(ada *appliancetest.Browser) {
 	c.putFile("ada", "/large.bin", make([]byte, 7_500_000))
 	l, br := c.createLink(ada, "space", "ada", "path", "/large.bin"), c.oak.NewBrowser()
 	file := c.findMatches(br.Get(l.publicURL), `href="([^"]*/get/[^"]*)"`)[0]
 	br.SimulateTLS = true
-	for from, want := range map[string]time.Duration{"192.168.1.20": 0, "93.184.216.34": 10 * time.Second} { // from 5 Mbit/s upwards
+	for from, want := range map[string]time.Duration{"192.168.1.20": 0, "93.184.216.34": 10 * time.Second} { // the limit starts at 5 Mbit/s and rises
 		br.ClientAddr = netip.MustParseAddr(from)
 		begun := time.Now()
 		if br.Get(file); time.Since(begun).Round(time.Second) != want {

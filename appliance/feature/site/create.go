@@ -16,34 +16,37 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-const maxNameBytes = 32 // bytes
+const maxNameBytes = 32 // maximum length of a site name in bytes
 
-// What stands in the way of a domain.
+// Errors returned when a custom domain cannot be added.
 var (
-	// ErrInvalidDomain: it is no name on the internet.
+	// ErrInvalidDomain indicates that the domain is not a valid internet domain name.
 	ErrInvalidDomain = errors.New("not a possible domain")
-	// ErrDomainTaken: another site has it.
+	// ErrDomainTaken indicates that another site uses the domain.
 	ErrDomainTaken = errors.New("another site has that domain")
 )
 
 // CreateOptions describes a new site.
 type CreateOptions struct {
-	// Title is what the person typed. The name follows from it, with a number when it is taken.
+	// Title is the title that the user entered. The site's name is derived from it, with a number
+	// appended if that name is taken.
 	Title string
-	// IdempotencyKey tells this wish from the person's others: made twice, it is one site. Empty: it is another each time.
+	// IdempotencyKey distinguishes this request from the user's other requests. Repeating a request
+	// with the same key creates only one site. With an empty key, every request creates a new site.
 	IdempotencyKey string
 }
 
-// Create makes a site for the circle, with an empty Public; space.ErrBoxOutdated below joint.Level.
+// Create creates a site that is visible to the circle and has an empty PublicDir. It returns
+// [space.ErrBoxOutdated] if the circle's format level is below [sharedspace.MinFormatLevel].
 func (s Sites) Create(ctx context.Context, user ident.AccountID, opts CreateOptions) (Site, error) {
 	site, err := s.createRecord(ctx, user, opts)
 	if err == nil {
-		_, _ = s.GuardedView(site.record, user).Mkdir(ctx, PublicDir, space.WriteOptions{}) // it is there, or comes with the first publishing
+		_, _ = s.GuardedView(site.record, user).Mkdir(ctx, PublicDir, space.WriteOptions{}) // on failure, the folder already exists or the first publish creates it
 	}
 	return site, err
 }
 
-// createRecord puts a site into the records.
+// createRecord adds a site to the circle state.
 func (s Sites) createRecord(ctx context.Context, user ident.AccountID, opts CreateOptions) (Site, error) {
 	title, err := sharedspace.CleanTitle(opts.Title)
 	if err != nil {
@@ -51,7 +54,7 @@ func (s Sites) createRecord(ctx context.Context, user ident.AccountID, opts Crea
 	}
 	sp := circlestate.Space{ID: sharedspace.NewSpaceID("site", user, opts.IdempotencyKey), Title: title, Owner: user, Site: &circlestate.Site{Audience: circlestate.AudienceCircle}}
 	byID := func(v circlestate.View) (circlestate.Space, bool) { return v.Space(sp.ID) }
-	for range 3 { // somebody may take the name in the same moment
+	for range 3 { // another user may take the name concurrently
 		if site, err := s.findActive(byID); err == nil {
 			return site, nil
 		}
@@ -68,7 +71,8 @@ func (s Sites) createRecord(ctx context.Context, user ident.AccountID, opts Crea
 	return s.findActive(byID)
 }
 
-// AvailableName returns the name that a site of a title would get now: "Zoë's Eggs" gives zoes-eggs.
+// AvailableName returns the name that a site with the given title would get now. For example,
+// "Zoë's Eggs" yields zoes-eggs.
 func (s Sites) AvailableName(title string) (name string, err error) {
 	first := strings.Join(strings.FieldsFunc(translit.LoginName(title), func(r rune) bool { return strings.ContainsRune(".-_", r) }), "-")
 	if first == "" {
@@ -91,7 +95,9 @@ func isNameUnavailable(v circlestate.View, name string) bool {
 	return accountExists || spaceExists || isHouseLabel(v, name) || circlestate.CheckSiteName(name) != nil || account.CheckLoginName(name) != nil
 }
 
-// isHouseLabel reports whether a house has a label below the circle's name, had it, or gets it when it yields its own to a site.
+// isHouseLabel reports whether name is reserved as the DNS label of a house under the circle's
+// domain. That covers a label that a house has, one that a house used to have, and one that a house
+// would get after giving up its own label to a site.
 func isHouseLabel(v circlestate.View, name string) bool {
 	labels := localname.LabelsFor(v.Roster())
 	for more := true; more; name, more = strings.CutSuffix(name, localname.HouseConflictSuffix) {
@@ -102,7 +108,7 @@ func isHouseLabel(v circlestate.View, name string) bool {
 	return false
 }
 
-// SetAudience says who sees a site.
+// SetAudience sets who may view a site.
 func (s Sites) SetAudience(ctx context.Context, editor ident.AccountID, name string, a circlestate.Audience) error {
 	if a > circlestate.AudiencePublic {
 		return space.ErrNotFound
@@ -110,7 +116,7 @@ func (s Sites) SetAudience(ctx context.Context, editor ident.AccountID, name str
 	return s.updateSettings(ctx, editor, name, func(site *circlestate.Site) error { site.Audience = a; return nil })
 }
 
-// AddDomain gives a site a domain of its own, which follows directory.CheckDomain.
+// AddDomain adds a custom domain to a site. The domain must pass [circlestate.CheckDomain].
 func (s Sites) AddDomain(ctx context.Context, editor ident.AccountID, name, domain string) error {
 	if circlestate.CheckDomain(domain) != nil {
 		return ErrInvalidDomain
@@ -130,7 +136,7 @@ func (s Sites) AddDomain(ctx context.Context, editor ident.AccountID, name, doma
 	return err
 }
 
-// RemoveDomain takes one away.
+// RemoveDomain removes a custom domain from a site.
 func (s Sites) RemoveDomain(ctx context.Context, editor ident.AccountID, name, domain string) error {
 	return s.updateSettings(ctx, editor, name, func(site *circlestate.Site) error {
 		site.Domains = slices.DeleteFunc(site.Domains, func(d string) bool { return d == domain })

@@ -16,7 +16,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// testEnv is one box with three people.
+// testEnv is a single box with three users.
 type testEnv struct {
 	*testing.T
 	site.Sites

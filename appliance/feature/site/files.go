@@ -8,15 +8,17 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// listPageSize is how many names are read at once.
+// listPageSize is the number of entries that are read per call.
 const listPageSize = 1000
 
-// HideWorkFiles returns the space of a site without what publishing keeps there, unless the context is Working.
+// HideWorkFiles wraps the store of a site so that the internal files of the publishing process are
+// hidden. They remain visible in a context from [WithWorkAccess].
 func HideWorkFiles(store space.Store) space.Store { return workFilter{store} }
 
+// workFilter is a store that hides the internal files of the publishing process.
 type workFilter struct{ space.Store }
 
-// List leaves out what publishing keeps.
+// List lists a directory without the internal files of the publishing process.
 func (f workFilter) List(ctx context.Context, dir, from string, limit int) (visible []catalog.Entry, err error) {
 	if dir != "" || hasWorkAccess(ctx) {
 		return f.Store.List(ctx, dir, from, limit)
@@ -35,23 +37,25 @@ func (f workFilter) List(ctx context.Context, dir, from string, limit int) (visi
 	}
 }
 
-// Search leaves out what publishing keeps.
+// Search searches for names and omits the internal files of the publishing process.
 func (f workFilter) Search(ctx context.Context, text string, limit int) ([]catalog.SearchResult, bool, error) {
 	found, more, err := f.Store.Search(ctx, text, limit)
 	return slices.DeleteFunc(found, func(x catalog.SearchResult) bool { return isWorkPath(x.Path) && !hasWorkAccess(ctx) }), more, err
 }
 
-// ListTrash leaves out what publishing has put away.
+// ListTrash lists the trash without the entries that the publishing process deleted.
 func (f workFilter) ListTrash(ctx context.Context, from string, limit int) ([]catalog.TrashEntry, error) {
 	return f.filterTrash(ctx, from, limit, func(r catalog.TrashEntry) bool { return hasWorkAccess(ctx) || !isRemovedByPublishing(r) })
 }
 
-// isRemovedByPublishing reports whether something was removed by publishing, and not by a person.
+// isRemovedByPublishing reports whether a trash entry was deleted by the publishing process rather
+// than by a user.
 func isRemovedByPublishing(r catalog.TrashEntry) bool {
 	_, replaced := r.Entry.Props[ReplacedProp]
 	return replaced || isWorkPath(r.Path)
 }
 
+// filterTrash returns up to limit trash entries for which wanted returns true.
 func (f workFilter) filterTrash(ctx context.Context, from string, limit int, wanted func(catalog.TrashEntry) bool) (rows []catalog.TrashEntry, err error) {
 	for {
 		list, err := f.Store.ListTrash(ctx, from, listPageSize)

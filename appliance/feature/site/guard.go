@@ -10,26 +10,29 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// guardedStore is the space of a site, for one maker.
+// guardedStore is the store of a site as one editor uses it. It checks the editor's rights and the
+// site's limits on every write.
 type guardedStore struct {
 	workFilter
 	shard ident.ShardID
-	// checkEditor asks the records whether the person is a maker still.
+	// checkEditor returns an error if the circle state says that the user is not an editor.
 	checkEditor   func() error
 	isPartitioned func() bool
 }
 
 var _ space.LocalContentChecker = guardedStore{}
 
-// Shard tells which space it is.
+// Shard returns the shard ID of the site's space.
 func (g guardedStore) Shard() ident.ShardID { return g.shard }
 
-// HasContentLocally implements space.LocalContentChecker.
+// HasContentLocally implements [space.LocalContentChecker].
 func (g guardedStore) HasContentLocally(ctx context.Context, c manifest.Content) bool {
 	h, ok := g.Store.(space.LocalContentChecker)
 	return ok && h.HasContentLocally(ctx, c)
 }
 
+// checkWriteAllowed returns an error if the user is not an editor, or tries to publish while the
+// box is partitioned.
 func (g guardedStore) checkWriteAllowed(ctx context.Context) error {
 	err := g.checkEditor()
 	if err == nil && isPublishing(ctx) && g.isPartitioned() {
@@ -38,7 +41,7 @@ func (g guardedStore) checkWriteAllowed(ctx context.Context) error {
 	return err
 }
 
-// Upload implements space.Store.
+// Upload implements [space.Store].
 func (g guardedStore) Upload(ctx context.Context, r io.Reader) (manifest.Content, error) {
 	if err := g.checkWriteAllowed(ctx); err != nil {
 		return manifest.Content{}, err
@@ -46,11 +49,12 @@ func (g guardedStore) Upload(ctx context.Context, r io.Reader) (manifest.Content
 	if hasWorkAccess(ctx) {
 		return g.Store.Upload(ctx, r)
 	}
-	// One byte too many is enough for the refusal, which comes with the name.
+	// One byte over the limit is enough to reject the file. The rejection happens in Write, when
+	// the content gets its name.
 	return g.Store.Upload(ctx, space.WithSizeHint(io.LimitReader(r, MaxBytes+1), space.SizeHint(r)))
 }
 
-// Write implements space.Store.
+// Write implements [space.Store].
 func (g guardedStore) Write(ctx context.Context, author ident.AccountID, op catalog.Op, minCopies int) (catalog.Outcome, int, error) {
 	err := g.checkWriteAllowed(ctx)
 	if err == nil && !hasWorkAccess(ctx) {

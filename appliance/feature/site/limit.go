@@ -10,14 +10,15 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// The limits of a site. Public has them, Next has them again, and so has all else at the top
-// together. In Data only bytes count.
+// The limits of a site. They apply separately to PublicDir, to DraftDir, and to everything else at
+// the root taken together. In DataDir only the byte limit applies.
 const (
 	MaxFiles = 5000
 	MaxBytes = 1 << 30
 )
 
-// CheckLimits returns a refusal in words when a site cannot have so many files and bytes.
+// CheckLimits returns an error with a user-facing message if a site may not have that many files or
+// bytes.
 func CheckLimits(files int, bytes int64) error {
 	switch {
 	case files > MaxFiles:
@@ -28,13 +29,14 @@ func CheckLimits(files int, bytes int64) error {
 	return nil
 }
 
-// footprint is what something weighs against the limits.
+// footprint is the number of files and bytes that count toward the limits.
 type footprint struct {
 	files int
 	bytes int64
 }
 
-// limitAreaOf returns the part of a site whose limits hold for a path: Public, Next, Data, or "/" for the rest.
+// limitAreaOf returns the area of a site whose limits apply to a path: PublicDir, DraftDir,
+// DataDir, or "/" for the rest.
 func limitAreaOf(p string) string {
 	for _, area := range []string{PublicDir, DraftDir, DataDir} {
 		if space.IsWithin(p, area) {
@@ -44,7 +46,8 @@ func limitAreaOf(p string) string {
 	return "/"
 }
 
-// checkOpLimits refuses a write that would take a part of the site past its limits. Writes of one moment do not know of each other.
+// checkOpLimits rejects a write that would make an area of the site exceed its limits. Concurrent
+// writes are checked independently of each other.
 func (g guardedStore) checkOpLimits(ctx context.Context, op catalog.Op) error {
 	switch op.Kind {
 	case catalog.Put:
@@ -59,7 +62,7 @@ func (g guardedStore) checkOpLimits(ctx context.Context, op catalog.Op) error {
 
 func (g guardedStore) checkPutLimits(ctx context.Context, op catalog.Op) error {
 	dir, err := g.Locate(ctx, op.Dir[:])
-	if errors.Is(err, catalog.ErrNotFound) { // it was replaced just now
+	if errors.Is(err, catalog.ErrNotFound) { // the directory was replaced just now
 		dir.Path, err = PublicDir, nil
 	}
 	if err != nil {
@@ -100,7 +103,8 @@ func (g guardedStore) checkMoveLimits(ctx context.Context, op catalog.Op) error 
 	return g.checkAreaLimits(ctx, to, delta)
 }
 
-// checkRestoreLimits counts a removed folder as one file: what is in it cannot be read before it is back.
+// checkRestoreLimits checks a restore from the trash. It counts a deleted folder as one file,
+// because its contents cannot be read until it is restored.
 func (g guardedStore) checkRestoreLimits(ctx context.Context, node catalog.NodeID) error {
 	if _, err := g.Locate(ctx, node[:]); err == nil {
 		return nil
@@ -112,7 +116,8 @@ func (g guardedStore) checkRestoreLimits(ctx context.Context, node catalog.NodeI
 	return g.checkAreaLimits(ctx, path.Join("/", rows[0].Path), footprint{1, rows[0].Entry.Size})
 }
 
-// checkAreaLimits refuses more at a path than its part of the site has room for.
+// checkAreaLimits returns an error if adding delta at the path p would exceed the limits of the
+// path's area.
 func (g guardedStore) checkAreaLimits(ctx context.Context, p string, delta footprint) error {
 	if isWorkPath(p) {
 		return space.ErrBadName
@@ -129,7 +134,8 @@ func (g guardedStore) checkAreaLimits(ctx context.Context, p string, delta footp
 	return CheckLimits(current.files+delta.files, current.bytes+delta.bytes)
 }
 
-// isFarBelowLimits reports whether the whole space, with all its removed folders, would be within the limits. It reads no names.
+// isFarBelowLimits reports whether the entire space, including all its deleted folders, would stay
+// within the limits. It reads no directory listings.
 func (g guardedStore) isFarBelowLimits(ctx context.Context, delta footprint) bool {
 	counter, ok := g.Store.(interface {
 		Stats(context.Context) (catalog.Stats, error)
@@ -141,7 +147,8 @@ func (g guardedStore) isFarBelowLimits(ctx context.Context, delta footprint) boo
 	return err == nil && CheckLimits(int(all.Files)+delta.files, all.Bytes+delta.bytes) == nil
 }
 
-// measure adds up a folder; for the top, what is in no part of its own. Without count, files may be too few.
+// measure adds up the files and bytes in a folder. For the root, it skips the areas that have their
+// own limits. If countFiles is false, the number of files may be too low.
 func (g guardedStore) measure(ctx context.Context, dir string, countFiles bool) (sum footprint, err error) {
 	if !countFiles && dir != "/" {
 		sum.bytes, err = g.Size(ctx, dir[1:])

@@ -1,5 +1,8 @@
-// Package site is the websites of a circle: which there are, who makes them, and who sees them. Each is a
-// space of its own, so it belongs to no box.
+// Package site manages the websites of a circle: which sites exist, who edits them, and who may
+// view them. Each site is a separate space (a replicated tree of files), so it does not belong to
+// any one box.
+//
+// An editor is a user who may change a site. The web interface calls editors "makers".
 package site
 
 import (
@@ -14,51 +17,54 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// What is in the space of a site.
+// The top-level folders in the space of a site.
 const (
-	// PublicDir has what visitors get.
+	// PublicDir holds the files that are served to visitors.
 	PublicDir = "/public"
-	// DraftDir is the draft, if there is one.
+	// DraftDir holds the draft, if there is one.
 	DraftDir = "/next"
-	// DataDir has what visitors share: a folder for each collection of records.
+	// DataDir holds the data that visitors share, with one folder for each collection of records.
 	DataDir = "/data"
 )
 
-// Sites is the sites of a circle. Of joint.Spaces, the right directory.Care is that of a maker.
+// Sites manages the sites of a circle. In the methods of the embedded [sharedspace.Spaces], the
+// right [circlestate.PermissionManage] is that of an editor.
 type Sites struct {
 	sharedspace.Spaces
 	cfg Config
 }
 
-// Config is what sites stand on.
+// Config holds the dependencies of Sites.
 type Config struct {
 	Circle sharedspace.CircleState
-	// Box is this one.
+	// Box is the ID of the local box.
 	Box ident.BoxID
-	// UnrestrictedView describes a view of all that is in a space, with every right. It does not read the Circle.
+	// UnrestrictedView returns the configuration for a view of an entire space with all rights. It
+	// must not read the circle state.
 	UnrestrictedView func(sp circlestate.Space, user ident.AccountID) space.Config
 }
 
-// New returns the sites of a circle.
+// New returns the manager for the sites of a circle.
 func New(cfg Config) Sites {
 	return Sites{sharedspace.Spaces{Circle: cfg.Circle, MatchesKind: isSite}, cfg}
 }
 
 func isSite(_ circlestate.View, sp circlestate.Space) bool { return sp.Site != nil }
 
-// Site is one as the records have it.
+// Site describes a site as it is recorded in the circle state.
 type Site struct {
 	ID ident.ShardID
-	// Name stands in its addresses; Title is what people read.
+	// Name appears in the site's URLs. Title is shown to users.
 	Name, Title string
 	Audience    circlestate.Audience
-	// Domains are its own.
+	// Domains lists the site's custom domains.
 	Domains []string
-	// Editors are the owner, and then the others as they came.
+	// Editors lists the owner first, followed by the other editors in the order in which they
+	// joined.
 	Editors []ident.AccountID
-	// Created is when it was made; Ended is zero while it is in use.
+	// Created is the creation time. DeletedAt is zero unless the site is soft-deleted.
 	Created, DeletedAt time.Time
-	// DisabledHere says that the keeper of this box has switched it off here.
+	// DisabledHere reports that the keeper of this box has disabled the site on this box.
 	DisabledHere bool
 
 	record circlestate.Space
@@ -80,17 +86,18 @@ func (s Sites) siteFromRecord(v circlestate.View, sp circlestate.Space) Site {
 	return site
 }
 
-// HasEditor reports whether a person is one of its makers.
+// HasEditor reports whether a user is an editor of the site.
 func (s Site) HasEditor(user ident.AccountID) bool {
 	return s.record.PermissionOf(user) == circlestate.PermissionManage
 }
 
-// IsVisibleTo reports whether somebody sees it without a link: a person of the circle, or for "" a stranger.
+// IsVisibleTo reports whether a user of the circle may view the site without a share link. An empty
+// user stands for an anonymous visitor.
 func (s Site) IsVisibleTo(user ident.AccountID) bool {
 	return s.Audience == circlestate.AudiencePublic || user != "" && s.Audience >= circlestate.AudienceCircle || s.record.PermissionOf(user) > circlestate.PermissionNone
 }
 
-// List returns the sites of the circle by their titles, ended ones too.
+// List returns all sites of the circle sorted by title, including soft-deleted ones.
 func (s Sites) List() (list []Site, err error) {
 	err = s.Circle.ViewCircleState(func(v circlestate.View) error {
 		for _, sp := range v.Spaces() {
@@ -104,19 +111,20 @@ func (s Sites) List() (list []Site, err error) {
 	return list, err
 }
 
-// ByName returns the site that has a name and has not ended, whoever asks; else space.ErrNotFound.
+// ByName returns the site that has the given name, without checking access rights. It returns
+// [space.ErrNotFound] if there is no such site or the site is soft-deleted.
 func (s Sites) ByName(name string) (Site, error) {
 	return s.findActive(func(v circlestate.View) (circlestate.Space, bool) { return v.SpaceByName(name) })
 }
 
-// ByDomain is Named for a domain of its own.
+// ByDomain is like [Sites.ByName] but looks up a custom domain.
 func (s Sites) ByDomain(domain string) (Site, error) {
 	return s.findActive(func(v circlestate.View) (circlestate.Space, bool) { return v.SiteByDomain(domain) })
 }
 
-// IsDomainClaimed reports whether a domain is one of a site, also of an ended one.
+// IsDomainClaimed reports whether a domain belongs to a site, including a soft-deleted site.
 func (s Sites) IsDomainClaimed(domain string) (claimed bool) {
-	_ = s.Circle.ViewCircleState(func(v circlestate.View) error { // without a circle there is no site
+	_ = s.Circle.ViewCircleState(func(v circlestate.View) error { // without a circle there are no sites
 		_, claimed = v.SiteByDomain(domain)
 		return nil
 	})

@@ -10,7 +10,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// EditorView returns a maker's view of all that is in a site.
+// EditorView returns an editor's view of all files of the named site.
 func (s Sites) EditorView(editor ident.AccountID, name string) (*space.FS, error) {
 	sp, err := s.LookupActiveSpace(editor, name, circlestate.PermissionManage)
 	if err != nil {
@@ -19,9 +19,12 @@ func (s Sites) EditorView(editor ident.AccountID, name string) (*space.FS, error
 	return s.GuardedView(sp, editor), nil
 }
 
-// GuardedView is View by the record. Every door gets a maker's view here. Each write asks the records
-// anew, for a view may be older than a change of the makers, and is held to the limits of a site.
-// It does not read the Circle itself.
+// GuardedView is like [Sites.EditorView] but takes the record of the space. Every frontend obtains
+// an editor's view through it.
+//
+// Each write through the view is checked against the limits of a site. Each write also consults the
+// circle state again, because the view may be older than a change of the editors. GuardedView
+// itself does not read the circle state.
 func (s Sites) GuardedView(sp circlestate.Space, editor ident.AccountID) *space.FS {
 	cfg := s.cfg.UnrestrictedView(sp, editor)
 	checkEditor := func() error {
@@ -42,7 +45,8 @@ func (s Sites) GuardedView(sp circlestate.Space, editor ident.AccountID) *space.
 	return space.New(cfg)
 }
 
-// publishedUsage is the room of a site as its makers think of it: what is published, and how much more may be.
+// publishedUsage returns the storage usage of a site as its editors understand it: the size of the
+// published files and how much more may be published.
 func publishedUsage(ctx context.Context, store space.Store, spaceUsage func(context.Context) (space.Usage, error)) (space.Usage, error) {
 	u, err := spaceUsage(ctx)
 	if err != nil {
@@ -55,15 +59,15 @@ func publishedUsage(ctx context.Context, store space.Store, spaceUsage func(cont
 	return u, err
 }
 
-// ReadOnlyView returns a view of a site that only reads, and is nobody's.
+// ReadOnlyView returns a read-only view of a site that belongs to no account.
 func (s Sites) ReadOnlyView(site Site) *space.FS {
 	cfg := s.cfg.UnrestrictedView(site.record, "")
 	cfg.ReadOnly = true
 	return space.New(cfg)
 }
 
-// VisitorDataView returns the view in which a visitor's records are written, under their own account. Its
-// caller names no path outside Data.
+// VisitorDataView returns the view through which a visitor's records are written under the
+// visitor's own account. The caller must not use paths outside DataDir.
 func (s Sites) VisitorDataView(site Site, user ident.AccountID) *space.FS {
 	return space.New(s.cfg.UnrestrictedView(site.record, user))
 }

@@ -7,29 +7,32 @@ import (
 	"redhen/provision/ident"
 )
 
-// Visit is one request of somebody who may see a site.
+// Visit describes one request of a visitor who is allowed to view a site.
 type Visit struct {
 	Site Site
-	// Path is what is asked for, from the top of the site: "/" or "/a/b", unescaped, and not cleaned.
+	// Path is the requested path relative to the root of the site, such as "/" or "/a/b". It is
+	// unescaped but not cleaned.
 	Path string
-	// BasePath is the top of the site in this visitor's addresses, with a slash at its end: "/" at a host
-	// name of its own, else "/~eggs/" and perhaps a ticket.
+	// BasePath is the root of the site in this visitor's URLs and ends with a slash. It is "/" if
+	// the site has its own host name. Otherwise it is a prefix such as "/~eggs/", possibly followed
+	// by a ticket.
 	BasePath string
-	// Origin is what stands before Base, such as "https://eggs.hens.example".
+	// Origin is the part of the URL before BasePath, such as "https://eggs.hens.example".
 	Origin string
-	// IsDraft says that a maker looks at Next instead of Public.
+	// IsDraft reports that an editor is viewing DraftDir instead of PublicDir.
 	IsDraft bool
-	// User is a person of the circle who has shown the site who they are, and Called their name for
-	// friends. Both are empty for all others.
+	// User is the user of the circle who has logged in to the site, and DisplayName is that user's
+	// display name. Both are empty for all other visitors.
 	User        ident.AccountID
 	DisplayName string
-	// LoginURL is the address at which a person of the circle shows who they are, and comes back.
+	// LoginURL is the URL at which a user of the circle logs in to the site and is then redirected
+	// back.
 	LoginURL string
-	// Translator are in the visitor's language.
+	// Translator translates messages into the visitor's language.
 	Translator *i18n.Translator
 }
 
-// RootDir is the folder that the visitor gets.
+// RootDir returns the folder from which this visitor is served.
 func (v Visit) RootDir() string {
 	if v.IsDraft {
 		return DraftDir
@@ -37,7 +40,8 @@ func (v Visit) RootDir() string {
 	return PublicDir
 }
 
-// Server answers visits. The headers that keep a site from the circle's pages are set before, and it leaves them.
+// Server serves visits to sites. The headers that isolate a site from the circle's web interface
+// are set before it is called, and it must leave them unchanged.
 type Server interface {
 	ServeSite(http.ResponseWriter, *http.Request, Visit)
 }

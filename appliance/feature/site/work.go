@@ -5,11 +5,12 @@ import (
 	"strings"
 )
 
-// What publishing keeps in the space of a site. People see none of it.
+// Internal data that the publishing process stores in the space of a site. Users see none of it.
 const (
-	// WorkPrefix begins the paths of folders that are being laid, and of notes on drafts.
+	// WorkPrefix is the path prefix of staging folders and of the state files of drafts.
 	WorkPrefix = "/.work-"
-	// ReplacedProp marks a Public in whose place another was published: Undo brings it back, not the trash.
+	// ReplacedProp marks a former PublicDir that was replaced by a newly published folder. Such a
+	// folder is restored by [draft.Publisher.Undo] and not through the trash.
 	ReplacedProp = "redhen:replaced"
 )
 
@@ -20,14 +21,16 @@ type (
 	publishingKey struct{}
 )
 
-// WithWorkAccess returns a context in which a maker's view shows what publishing keeps, and writes there.
-// Its caller sees to the limits of what it lays.
+// WithWorkAccess returns a context in which an editor's view shows the internal files of the
+// publishing process and allows writes to them. The caller is responsible for keeping the files
+// that it stages within the site limits.
 func WithWorkAccess(ctx context.Context) context.Context {
 	return context.WithValue(ctx, workAccessKey{}, true)
 }
 
-// WithPublishing is Working, and nothing is written while the house is cut off: the others would get
-// the files and the step that shows them in any order.
+// WithPublishing is like [WithWorkAccess] but also rejects all writes while the house is
+// partitioned. Otherwise the other houses could receive the files and the move that publishes them
+// in any order.
 func WithPublishing(ctx context.Context) context.Context {
 	return context.WithValue(WithWorkAccess(ctx), publishingKey{}, true)
 }

@@ -7,8 +7,8 @@ import (
 	"redhen/appliance/media/filetype"
 )
 
-// GenerateFromBytes is Of for a file that is stored nowhere, such as a photo of which only the small picture
-// may be kept. What it makes is not remembered.
+// GenerateFromBytes is like [Generator.Generate] for a file that is not stored anywhere, such as a
+// photo of which only the thumbnail may be kept. The result is not cached.
 func (m *Generator) GenerateFromBytes(ctx context.Context, name string, data []byte, size Size) (jpeg []byte, err error) {
 	if !isSupported(filetype.Detect(name, data[:min(len(data), filetype.SniffLen)]), int64(len(data))) {
 		return nil, ErrNoThumbnail

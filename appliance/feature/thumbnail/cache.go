@@ -6,17 +6,19 @@ import (
 	"sync"
 )
 
-// entryOverheadBytes is about what an entry takes beside its picture.
+// entryOverheadBytes is the approximate memory that a cache entry uses in addition to its image, in
+// bytes.
 const entryOverheadBytes = 256
 
-// cacheKey names a small picture, or the fact that a version has none.
+// cacheKey identifies a thumbnail, or the fact that a file version has none.
 type cacheKey struct {
 	version string
 	size    Size
 }
 
-// failureKey names the fact that there is no picture of about this size. A photo that is too much
-// for a whole screen may still bring a copy along that fills a list.
+// failureKey returns the key that records that no thumbnail of about this size can be generated. A
+// photo that is too large to decode for a full screen may still have an embedded preview that is
+// big enough for a listing.
 func (k cacheKey) failureKey() cacheKey {
 	const embeddedPreviewSide = 256 // pixels
 	if max(k.size.Width, k.size.Height) > embeddedPreviewSide {
@@ -30,21 +32,21 @@ type cacheEntry struct {
 	jpeg []byte
 }
 
-// lruCache keeps the pictures that were asked for last.
+// lruCache is a least-recently-used cache of thumbnails.
 type lruCache struct {
-	maxBytes int // bytes
+	maxBytes int // total capacity
 
-	mu        sync.Mutex // guards what follows
+	mu        sync.Mutex // guards the fields below
 	usedBytes int
 	byKey     map[cacheKey]*list.Element
-	lruList   list.List // of entry, the last used in front
+	lruList   list.List // of cacheEntry, most recently used first
 }
 
 func newLRUCache(maxBytes int) *lruCache {
 	return &lruCache{maxBytes: maxBytes, byKey: map[cacheKey]*list.Element{}}
 }
 
-// get returns a picture; nil, if it is known that there is none.
+// get returns a cached thumbnail. A nil thumbnail with known set means that none can be generated.
 func (c *lruCache) get(k cacheKey) (jpeg []byte, known bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -57,8 +59,8 @@ func (c *lruCache) get(k cacheKey) (jpeg []byte, known bool) {
 	return nil, false
 }
 
-// put keeps a picture; nil says that the version has none. One that would push
-// out more than a quarter of the others is not kept.
+// put caches a thumbnail. A nil thumbnail records that the file version has none. A thumbnail that
+// is larger than a quarter of the cache is not stored.
 func (c *lruCache) put(k cacheKey, jpeg []byte) {
 	if jpeg == nil {
 		k = k.failureKey()
@@ -68,7 +70,7 @@ func (c *lruCache) put(k cacheKey, jpeg []byte) {
 	if _, exists := c.byKey[k]; exists || len(jpeg) > c.maxBytes/4 {
 		return
 	}
-	c.byKey[k] = c.lruList.PushFront(cacheEntry{k, slices.Clone(jpeg)}) // without the room to spare behind it
+	c.byKey[k] = c.lruList.PushFront(cacheEntry{k, slices.Clone(jpeg)}) // the clone has no spare capacity
 	for c.usedBytes += entryOverheadBytes + len(jpeg); c.usedBytes > c.maxBytes; {
 		old := c.lruList.Remove(c.lruList.Back()).(cacheEntry)
 		delete(c.byKey, old.key)

@@ -11,29 +11,34 @@ import (
 	"time"
 )
 
-// ChildCommand is the only argument with which the program is a child that makes one picture: see Serve.
+// ChildCommand is the single command-line argument that starts the program as a child process that
+// generates one thumbnail. See [RunChild].
 const ChildCommand = "make-small-picture"
 
 const (
-	mainPackage     = "redhen/cmd/redhen" // the program that knows Command
-	maxMessageBytes = 32 << 20            // bytes that a child may ask for, or bring
+	mainPackage     = "redhen/cmd/redhen" // the program that implements ChildCommand
+	maxMessageBytes = 32 << 20            // the most bytes that a child may request or return
 )
 
-// childJob is what a child reads first.
+// childJob is the first message that a child process reads.
 type childJob struct {
-	FileSize      int64 // of the file
+	FileSize      int64 // size of the source file
 	Width, Height int32
 	Crop          bool
 }
 
-// childMessage is what a child writes: that it wants Length bytes of the file from At on, which are
-// sent to it; or at last, with resultOffset, that so many bytes of JPEG follow. None say that there is none.
+// childMessage is a message from the child process. Normally it requests Length bytes of the file
+// from Offset on, which the parent then sends. The last message has the offset resultOffset and
+// announces that Length bytes of JPEG follow. A length of zero there means that no thumbnail can be
+// generated.
 type childMessage struct{ Offset, Length int64 }
 
+// resultOffset is the Offset of the childMessage that announces the result.
 const resultOffset = -1
 
-// selfExecutable returns the file of the running program, whatever an update did to its name; nothing
-// if it is another than redhen. A test is: its package ends in ".test".
+// selfExecutable returns a path to the running executable that stays valid even if an update has
+// renamed the file. It returns "" if the program is not redhen. That includes tests, whose package
+// path ends in ".test".
 func selfExecutable() string {
 	if info, ok := debug.ReadBuildInfo(); ok && info.Path == mainPackage {
 		return "/proc/self/exe"
@@ -41,8 +46,9 @@ func selfExecutable() string {
 	return ""
 }
 
-// decodeInChild has a child make a picture. Without an error, nil says that there never will be one:
-// the child said so, or it crashed over the file, or it needed too much memory or time.
+// decodeInChild generates a thumbnail in a child process. A nil result without an error means that
+// the file will never have a thumbnail: the child reported that, crashed on the file, or needed too
+// much memory or time.
 func (m *Generator) decodeInChild(ctx context.Context, src *trackedFile, size Size) ([]byte, error) {
 	limited, cancel := context.WithTimeout(ctx, m.cfg.ChildTimeout)
 	defer cancel()
@@ -66,7 +72,7 @@ func (m *Generator) decodeInChild(ctx context.Context, src *trackedFile, size Si
 	case src.wasRead && cmd.ProcessState.ExitCode() > 0:
 		return nil, nil
 	}
-	return nil, fmt.Errorf("make a picture: %w", errors.Join(err, waitErr)) // the box was short of memory, or its bytes came slowly
+	return nil, fmt.Errorf("make a picture: %w", errors.Join(err, waitErr)) // the box was low on memory, or the file was slow to read
 }
 
 func startWithPipes(cmd *exec.Cmd) (stdin io.WriteCloser, stdout io.ReadCloser, err error) {
@@ -79,7 +85,8 @@ func startWithPipes(cmd *exec.Cmd) (stdin io.WriteCloser, stdout io.ReadCloser, 
 	return stdin, stdout, cmd.Start()
 }
 
-// exchangeWithChild gives a child its job and the bytes that it wants: of a film that is a small part.
+// exchangeWithChild sends a child its job and then the byte ranges that it requests. For a video,
+// those are only a small part of the file.
 func exchangeWithChild(stdin io.Writer, stdout io.Reader, src *trackedFile, size Size) ([]byte, error) {
 	if err := binary.Write(stdin, binary.BigEndian, childJob{src.size, int32(size.Width), int32(size.Height), size.Crop}); err != nil {
 		return nil, err
@@ -105,8 +112,8 @@ func exchangeWithChild(stdin io.Writer, stdout io.Reader, src *trackedFile, size
 	}
 }
 
-// trackedFile is a file that remembers what says nothing about its picture: that it could not be
-// read, or only slowly.
+// trackedFile is a file that records read errors and the time spent reading. Failures with those
+// causes do not mean that the file has no thumbnail.
 type trackedFile struct {
 	file     io.ReaderAt
 	size     int64

@@ -14,31 +14,32 @@ import (
 	"redhen/appliance/media/resample"
 )
 
-// The memory of a child, in bytes.
+// Memory limits of a child process, in bytes.
 const (
-	softMemoryLimit = 96 << 20  // from here on it collects its garbage at once
-	hardMemoryLimit = 256 << 20 // here it crashes
+	softMemoryLimit = 96 << 20  // above this, the garbage collector runs immediately
+	hardMemoryLimit = 256 << 20 // at this point the process crashes
 )
 
-// RunChild is all that the program does when it is started with Command: it makes the picture
-// that the Maker at the other end of in and out asks for. It bounds the memory of its
-// process for good, which must end when it returns.
+// RunChild is the main function of the program when it is started with ChildCommand. It generates
+// the thumbnail that the Generator at the other end of in and out requests. It permanently limits
+// the memory of the process, so the process must exit when RunChild returns.
 func RunChild(in io.Reader, out io.Writer) error {
 	limitMemory()
 	done := make(chan error, 1)
-	go func() { done <- handleJob(in, out) }() // ends with the process at the latest
+	go func() { done <- handleJob(in, out) }() // ends at the latest when the process exits
 	select {
 	case err := <-done:
 		return err
-	case <-time.After(2 * defaultChildTimeout): // a Maker that still lived would have ended it
+	case <-time.After(2 * defaultChildTimeout): // a parent that was still alive would have killed this process
 		return errors.New("make a picture: it takes too long")
 	}
 }
 
-// limitMemory does what the system allows; the decoders have limits of their own.
+// limitMemory limits the memory of the process as far as the system allows. The decoders also have
+// limits of their own.
 func limitMemory() {
 	debug.SetMemoryLimit(softMemoryLimit)
-	os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0) // when memory runs out, not the box is killed
+	os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0) // makes the OOM killer choose this process, not the box
 	statm, _ := os.ReadFile("/proc/self/statm")
 	var other, pages uint64
 	if _, err := fmt.Sscan(string(statm), &other, &other, &other, &other, &other, &pages); err == nil {
@@ -53,7 +54,7 @@ func handleJob(in io.Reader, out io.Writer) error {
 		return fmt.Errorf("read which picture is wanted: %w", err)
 	}
 	size := resample.Size{Width: int(min(max(j.Width, 1), MaxSidePixels)), Height: int(min(max(j.Height, 1), MaxSidePixels)), Crop: j.Crop}
-	jpeg, _ := downscale.Thumbnail(io.NewSectionReader(parentFileReader{in, out}, 0, j.FileSize), size) // why there is none changes nothing
+	jpeg, _ := downscale.Thumbnail(io.NewSectionReader(parentFileReader{in, out}, 0, j.FileSize), size) // the reason for a failure does not matter
 	if err := binary.Write(out, binary.BigEndian, childMessage{resultOffset, int64(len(jpeg))}); err != nil {
 		return fmt.Errorf("send a picture: %w", err)
 	}
@@ -61,7 +62,8 @@ func handleJob(in io.Reader, out io.Writer) error {
 	return err
 }
 
-// parentFileReader is the file as a child sees it. One goroutine reads it.
+// parentFileReader reads the source file by requesting byte ranges from the parent process. Only
+// one goroutine may read from it.
 type parentFileReader struct {
 	in  io.Reader
 	out io.Writer

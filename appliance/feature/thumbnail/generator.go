@@ -1,9 +1,10 @@
-// Package thumbnail makes small pictures of people's files, in any size, for lists and for
-// phones. It keeps what it made last, and decodes one file at a time, each in a child
-// process: the bytes are strangers', and the memory must come back.
+// Package thumbnail generates thumbnails of users' files in any size, for listings and for phones.
+// It caches the most recent results and decodes one file at a time. Each file is decoded in a child
+// process, because the input is untrusted and the memory must be returned to the system afterwards.
 //
-// Package shrink chooses how a file is decoded. Packages jfif, and heif with hevc, hand its
-// rows to package frame, which scales them; package colour makes them sRGB.
+// Package downscale chooses how a file is decoded. Package jfif, or package heif together with
+// hevc, passes the decoded rows to package resample, which scales them. Package srgb converts them
+// to sRGB.
 package thumbnail
 
 import (
@@ -21,44 +22,47 @@ import (
 	"redhen/provision/safeimage"
 )
 
-// ErrNoThumbnail says that no picture can be made of this version of a file: it is none, or
-// broken, or too large.
+// ErrNoThumbnail indicates that no thumbnail can be generated for this version of a file, because
+// it is not an image, is corrupt, or is too large.
 var ErrNoThumbnail = errors.New("no small picture can be made")
 
 const (
 	defaultCacheBytes   = 16 << 20
 	defaultChildTimeout = time.Minute
-	maxPhotoBytes       = 100 << 20 // bytes of a JPEG or HEIC
+	maxPhotoBytes       = 100 << 20 // maximum size of a JPEG or HEIC file
 	maxOpenFiles        = 4
 )
 
-// Config is how a Maker works. Zero works.
+// Config configures a Generator. The zero value is valid.
 type Config struct {
-	// CacheBytes is how much memory the pictures that are kept may take; 16 MB when zero.
+	// CacheBytes is the amount of memory that cached thumbnails may use. Zero means 16 MB.
 	CacheBytes int
-	// ChildProgram is the path of one that calls Serve when it is started with Command. When empty it
-	// is the running one if that is redhen; any other, as a test, decodes in its own process.
+	// ChildProgram is the path of a program that calls RunChild when it is started with
+	// ChildCommand. If it is empty and the running program is redhen, that program is used. Any
+	// other program, such as a test, then decodes in its own process.
 	ChildProgram string
-	// ChildTimeout is how long a child may take; a minute when zero.
+	// ChildTimeout is how long a child process may run. Zero means one minute.
 	ChildTimeout time.Duration
 }
 
-// Generator makes small pictures. A box has one. It is safe for concurrent use.
+// Generator generates and caches thumbnails. Each box has one Generator. It is safe for concurrent
+// use.
 type Generator struct {
 	cfg        Config
 	cache      *lruCache
-	openSlots  chan struct{} // one for each file whose first chunk is in memory: the next few are fetched meanwhile
-	decodeLock chan struct{} // full while a file is decoded
+	openSlots  chan struct{} // one slot per file whose first chunk is in memory; allows prefetching
+	decodeLock chan struct{} // held while a file is decoded
 }
 
-// New returns a Maker. It has nothing to close.
+// New returns a Generator, which does not need to be closed.
 func New(cfg Config) *Generator {
 	cfg.ChildProgram, cfg.ChildTimeout = cmp.Or(cfg.ChildProgram, selfExecutable()), cmp.Or(cfg.ChildTimeout, defaultChildTimeout)
 	return &Generator{cfg, newLRUCache(cmp.Or(cfg.CacheBytes, defaultCacheBytes)), make(chan struct{}, maxOpenFiles), make(chan struct{}, 1)}
 }
 
-// MayHaveThumbnail reports whether a file of that name and size in bytes may have a small picture. It is
-// for lists, which must not look into files: of films only those in HEVC have one.
+// MayHaveThumbnail reports whether a file with the given name and size in bytes may have a
+// thumbnail. It is meant for listings, which must not read file content. The answer can be wrong:
+// for example, only videos encoded in HEVC have a thumbnail.
 func MayHaveThumbnail(name string, size int64) bool {
 	k, _ := filetype.FromName(name)
 	return isSupported(k, size)
@@ -78,8 +82,9 @@ func isSupported(k filetype.Type, size int64) bool {
 	return size <= safeimage.MaxBytes
 }
 
-// Generate returns the small picture of a file: upright, without metadata. Callers must not change
-// its bytes. After any other error than ErrNoThumbnail (that of ctx, space.ErrContentUnavailable) it may be there later.
+// Generate returns the thumbnail of a file, upright and without metadata. Callers must not modify
+// the returned bytes. After any error other than [ErrNoThumbnail], such as a context error or
+// [space.ErrContentUnavailable], a later call may succeed.
 func (m *Generator) Generate(ctx context.Context, file *space.File, size Size) (jpeg []byte, err error) {
 	k := cacheKey{file.Info().ETag(), size.roundedUp()}
 	jpeg, known := m.cache.get(k)
@@ -92,10 +97,10 @@ func (m *Generator) Generate(ctx context.Context, file *space.File, size Size) (
 	return jpeg, err
 }
 
-// generateAndCache makes a picture and keeps it, or that there is none.
+// generateAndCache generates a thumbnail and caches it, or caches the fact that there is none.
 func (m *Generator) generateAndCache(ctx context.Context, file *space.File, k cacheKey) ([]byte, error) {
 	if _, known := filetype.FromName(file.Info().Name); !known && !file.IsLocal() {
-		return nil, space.ErrContentUnavailable // a list does not fetch files from other houses to see what they are
+		return nil, space.ErrContentUnavailable // a listing must not fetch files from other houses to detect their type
 	}
 	if err := acquireSlot(ctx, m.openSlots); err != nil {
 		return nil, err
@@ -111,7 +116,7 @@ func (m *Generator) generateAndCache(ctx context.Context, file *space.File, k ca
 		return nil, err
 	}
 	defer releaseSlot(m.decodeLock)
-	if jpeg, known := m.cache.get(k); known { // somebody else waited for the same
+	if jpeg, known := m.cache.get(k); known { // another request generated it while this one waited
 		return jpeg, nil
 	}
 	jpeg, err := m.decode(ctx, &trackedFile{file: file, size: file.Info().Size}, k.size)
@@ -132,7 +137,7 @@ func acquireSlot(ctx context.Context, slots chan<- struct{}) error {
 
 func releaseSlot(slots <-chan struct{}) { <-slots }
 
-// looksDecodable tells by the first bytes of a file whether it is worth a turn.
+// looksDecodable reports whether the first bytes of a file show a format that is worth decoding.
 func looksDecodable(file *space.File) (bool, error) {
 	info := file.Info()
 	head := make([]byte, min(info.Size, filetype.SniffLen))
@@ -142,12 +147,12 @@ func looksDecodable(file *space.File) (bool, error) {
 	return isSupported(filetype.Detect(info.Name, head), info.Size), nil
 }
 
-// decode returns nil, and no error, for a file that has no picture.
+// decode returns nil and no error for a file that has no thumbnail.
 func (m *Generator) decode(ctx context.Context, src *trackedFile, size Size) (jpeg []byte, err error) {
 	if m.cfg.ChildProgram != "" {
 		jpeg, err = m.decodeInChild(ctx, src, size)
 	} else {
-		jpeg, _ = downscale.Thumbnail(io.NewSectionReader(src, 0, src.size), resample.Size(size)) // why there is none changes nothing
+		jpeg, _ = downscale.Thumbnail(io.NewSectionReader(src, 0, src.size), resample.Size(size)) // the reason for a failure does not matter
 	}
 	if src.readErr != nil {
 		return nil, fmt.Errorf("read a picture: %w", src.readErr)

@@ -22,13 +22,14 @@ import (
 	"redhen/appliance/media/heif/heiftest"
 )
 
-// TestMain is a child, too. With the argument "greedy" it asks for too much memory, and says what came of that.
+// TestMain also acts as the child process. With the argument "greedy", it requests too much memory
+// and prints the result.
 func TestMain(m *testing.M) {
 	switch os.Args[len(os.Args)-1] {
 	case ChildCommand:
 		RunChild(os.Stdin, os.Stdout)
 		writePeakMemory()
-		syscall.Exit(0) // the race detector would wait for a second
+		syscall.Exit(0) // with os.Exit, the race detector would wait for a second
 	case "greedy":
 		limitMemory()
 		_, err := syscall.Mmap(-1, 0, hardMemoryLimit+64<<20, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_PRIVATE|syscall.MAP_ANON)
@@ -38,7 +39,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// writePeakMemory writes how much memory the child had at most, if its script names a file for that.
+// writePeakMemory writes the peak memory use of the child to the file named by the environment
+// variable PEAK, if that is set.
 func writePeakMemory() {
 	if path := os.Getenv("PEAK"); path != "" {
 		status, _ := os.ReadFile("/proc/self/status")
@@ -47,7 +49,9 @@ func writePeakMemory() {
 	}
 }
 
-// writeChildScript returns a program for Config, and a count of how often it was started. In it, $child is a real one.
+// writeChildScript writes a shell script for use as Config.ChildProgram. It returns the script's
+// path and a function that counts how often the script was started. Within the script, $child is a
+// real child program.
 func writeChildScript(t testing.TB, text string) (program string, starts func() int) {
 	t.Helper()
 	child, err := os.Executable()
@@ -66,10 +70,10 @@ func writeChildScript(t testing.TB, text string) (program string, starts func() 
 
 const (
 	realChildScript      = `exec "$child" "$1"`
-	requestOneByteScript = `printf '\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\1'; head -c 18 >/dev/null; ` // and reads its job and that byte
+	requestOneByteScript = `printf '\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\1'; head -c 18 >/dev/null; ` // requests one byte, then reads the job and that byte
 )
 
-// noisyJPEG is a JPEG with so much noise that it is as long as a camera's.
+// noisyJPEG returns a JPEG with enough noise to be as large as a camera's.
 func noisyJPEG(width, height int) []byte {
 	img := image.NewYCbCr(image.Rect(0, 0, width, height), image.YCbCrSubsampleRatio420)
 	random := rand.New(rand.NewPCG(1, 2))
@@ -77,7 +81,7 @@ func noisyJPEG(width, height int) []byte {
 		img.Y[i] = byte(i%width*200/width + random.IntN(16))
 	}
 	var b bytes.Buffer
-	jpeg.Encode(&b, img, &jpeg.Options{Quality: 85}) // into memory it never fails
+	jpeg.Encode(&b, img, &jpeg.Options{Quality: 85}) // never fails when writing to memory
 	return b.Bytes()
 }
 
@@ -147,7 +151,7 @@ func TestGenerate_SerializesAndDeduplicatesRequests(t *testing.T) {
 	s := newTestSpace(t)
 	program, starts := writeChildScript(t, `mkdir "$0.busy" || exit 1; "$child" "$1"; rmdir "$0.busy"`)
 	m := New(Config{ChildProgram: program})
-	files := []*space.File{s.putAndOpen(t, "a.jpg", noisyJPEG(90, 90)), s.putAndOpen(t, "a.jpg", noisyJPEG(90, 45))} // two versions
+	files := []*space.File{s.putAndOpen(t, "a.jpg", noisyJPEG(90, 90)), s.putAndOpen(t, "a.jpg", noisyJPEG(90, 45))} // two versions of one file
 	var wg sync.WaitGroup
 	for i := range 20 {
 		wg.Go(func() {
@@ -199,7 +203,7 @@ func TestGenerate_CancellationKillsChild(t *testing.T) {
 	}
 }
 
-// halfAvailableFile is a file whose second half is at a box out of reach.
+// halfAvailableFile is a file whose second half is on an unreachable box.
 type halfAvailableFile []byte
 
 func (h halfAvailableFile) ReadAt(b []byte, at int64) (int, error) {
@@ -241,7 +245,8 @@ func TestMayHaveThumbnail(t *testing.T) {
 	}
 }
 
-// BenchmarkOf has children make pictures of 12 megapixels, and of all files that REDHEN_PHOTOS matches.
+// BenchmarkOf uses child processes to generate thumbnails of 12-megapixel images and of all files
+// that match the pattern in REDHEN_PHOTOS.
 func BenchmarkOf(b *testing.B) {
 	s := newTestSpace(b)
 	files := []*space.File{s.putAndOpen(b, "12mp.jpg", noisyJPEG(4032, 3024)), s.putAndOpen(b, "12mp.heic", heiftest.HEICImage{Width: 4032, Height: 3024}.Bytes())}

@@ -1,20 +1,22 @@
 package thumbnail
 
-// MaxSidePixels is the longest side of a small picture, in pixels.
+// MaxSidePixels is the maximum width or height of a thumbnail in pixels.
 const MaxSidePixels = 4096
 
-// Size is the frame of a small picture, in pixels. Sides are rounded up to a few steps, so
-// that the picture may be larger than was asked for; it is never larger than its original.
-// A side of zero or less is left open: it does not bound a picture that is fitted, and is as
-// long as the other for one that is cropped.
+// Size is the bounding box of a thumbnail in pixels. The sides are rounded up to one of a few
+// standard lengths, so the thumbnail may be larger than requested. It is never larger than the
+// original.
+//
+// A side of zero or less is unspecified. Without Crop, such a side does not constrain the image.
+// With Crop, it is as long as the other side.
 type Size struct {
 	Width, Height int
-	// Crop fills the frame with the middle of the picture, and the frame keeps its shape.
-	// Without, all of the picture fits into it.
+	// Crop fills the bounding box with the centre of the image and keeps the aspect ratio of the
+	// box. Without Crop, the entire image is scaled to fit into the box.
 	Crop bool
 }
 
-// roundedUp is the size that is made for s.
+// roundedUp returns the size that is actually generated for s.
 func (s Size) roundedUp() Size {
 	if !s.Crop {
 		return Size{Width: roundUpSide(s.Width), Height: roundUpSide(s.Height)}

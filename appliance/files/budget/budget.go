@@ -1,7 +1,8 @@
-// Package budget bounds the memory of all requests that hold a whole document in memory.
+// Package budget limits the combined memory of all requests that hold an entire document in memory.
 //
-// A request reserves what it may need before it allocates it, and keeps the reservation until it
-// has been answered. When the budget is spent, it waits a little and is then refused.
+// A request reserves the memory that it may need before allocating it, and keeps the reservation
+// until the response has been sent. When the budget is exhausted, a request waits briefly and is
+// then rejected.
 package budget
 
 import (
@@ -15,12 +16,14 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// TotalBytes is the budget of a box in bytes. It leaves a 512 MB board room for everything else.
+// TotalBytes is the memory budget of a box in bytes. It leaves enough memory for everything else on
+// a 512 MB board.
 const TotalBytes = largePoolBytes + smallPoolBytes
 
 const (
 	largePoolBytes = 128 << 20
-	// smallPoolBytes is set apart for reservations of up to maxSmallReservation, so that they never wait behind large ones.
+	// smallPoolBytes is set aside for reservations of up to maxSmallReservation bytes, so that they
+	// never wait behind large ones.
 	smallPoolBytes      = 32 << 20
 	maxSmallReservation = 1 << 20
 
@@ -28,32 +31,33 @@ const (
 )
 
 var (
-	// ErrExhausted says that other requests use the whole budget.
+	// ErrExhausted indicates that other requests are using the entire budget.
 	ErrExhausted = errors.New("memory budget is spent")
-	// ErrBodyTooLarge says that a body is longer than the limit.
+	// ErrBodyTooLarge indicates that a request body is longer than the limit.
 	ErrBodyTooLarge = errors.New("body is too large")
 )
 
-// Budget is shared by all frontends of a box. It is safe for concurrent use.
+// Budget is a memory budget that all frontends of a box share. It is safe for concurrent use.
 type Budget struct{ largePool, smallPool *semaphore.Weighted }
 
-// New returns an unspent budget.
+// New returns a budget with nothing reserved.
 func New() *Budget {
 	return &Budget{semaphore.NewWeighted(largePoolBytes), semaphore.NewWeighted(smallPoolBytes)}
 }
 
-// reservation is what one request holds.
+// reservation is the memory that one request has reserved.
 type reservation struct {
 	budget *Budget
 
-	mu          sync.Mutex // guards what follows
+	mu          sync.Mutex // guards the fields below
 	size        int64
 	requestDone bool
 }
 
 type reservationKey struct{}
 
-// Handler lets the requests of next call Reserve.
+// Handler wraps next so that its requests can call [Reserve]. It releases the reservation when a
+// request ends.
 func (b *Budget) Handler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		held := &reservation{budget: b}
@@ -80,8 +84,8 @@ func (r *reservation) release() {
 }
 
 // Reserve raises the reservation of the request to size bytes. Reservations do not add up, because
-// a request handles one document at a time. It returns ErrExhausted after ten seconds of waiting, and
-// does nothing outside a request.
+// a request handles one document at a time. Reserve returns [ErrExhausted] after waiting for ten
+// seconds. It does nothing outside a request.
 func Reserve(ctx context.Context, size int64) error {
 	r, ok := ctx.Value(reservationKey{}).(*reservation)
 	if !ok {
@@ -92,7 +96,7 @@ func Reserve(ctx context.Context, size int64) error {
 	if size = min(size, largePoolBytes); size <= r.size || r.requestDone {
 		return nil
 	}
-	r.release() // two requests that hold a part each would wait for each other
+	r.release() // avoids a deadlock between two requests that each hold a part
 	wait, cancel := context.WithTimeout(ctx, reserveTimeout)
 	defer cancel()
 	if r.poolFor(size).Acquire(wait, size) != nil {
@@ -102,18 +106,20 @@ func Reserve(ctx context.Context, size int64) error {
 	return nil
 }
 
-// EstimateParseMemory estimates the memory that parsing so many bytes of XML, iCalendar or vCard takes: some
-// copies of the text, and a record for each line or element. The parsers limit the number of those.
+// EstimateParseMemory estimates the memory needed to parse size bytes of XML, iCalendar or vCard: a
+// few copies of the text, plus a record for each line or element. The parsers limit the number of
+// those records.
 func EstimateParseMemory(size int64) int64 { return 4*size + min(40*size, 40<<20) }
 
-// ReadText reads a body of at most limit bytes, after reserving EstimateParseMemory of its size. size is the
-// announced length, or negative if there is none.
+// ReadText reads a body of at most limit bytes, after reserving the memory that
+// [EstimateParseMemory] gives for its size. size is the declared length of the body, or negative if
+// there is none.
 func ReadText(ctx context.Context, body io.Reader, size, limit int64) ([]byte, error) {
 	if size > limit {
 		return nil, ErrBodyTooLarge
 	}
 	var text []byte
-	for _, capacity := range []int64{max(size, min(limit, 16<<10)), limit} { // most bodies without a length are short
+	for _, capacity := range []int64{max(size, min(limit, 16<<10)), limit} { // most bodies without a declared length are short
 		if err := Reserve(ctx, EstimateParseMemory(capacity)); err != nil {
 			return nil, err
 		}

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// runAsRequest runs fn as a request under the budget.
+// runAsRequest runs fn as a request under the budget b.
 func runAsRequest(b *Budget, fn func(ctx context.Context)) {
 	b.Handler(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { fn(r.Context()) })).
 		ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("PUT", "/", nil))
@@ -39,7 +39,7 @@ func TestReserve_WaitsAndThenRefuses(t *testing.T) {
 		synctest.Wait()
 		reserve(maxSmallReservation, nil, 0)
 		reserve(maxSmallReservation+1, ErrExhausted, reserveTimeout)
-		reserve(10*TotalBytes, nil, reserveTimeout+time.Second) // it gets all that there is
+		reserve(10*TotalBytes, nil, reserveTimeout+time.Second) // the request is capped at the size of the pool
 		reserve(largePoolBytes, nil, reserveTimeout+time.Second)
 	})
 }

@@ -18,23 +18,28 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// What people send by a page arrives: its bytes first, then its name. It never takes the
-// place of something else: two photos that are both called image.jpg are two photos.
+// Files that users upload through the web interface are added in two steps: first the content is
+// staged, and then it gets a name. An added file never replaces another file, because two photos
+// that are both called image.jpg are still two photos.
 
-// Stage stores the bytes of r. No name leads to them yet: what Arrive does not name while ctx lasts, and within a week, may be removed.
+// Stage stores the bytes of r without giving them a name. The content may be garbage collected
+// unless it gets a name, for example from [FS.AddUnique], before ctx is done and within a week.
 func (f *FS) Stage(ctx context.Context, r io.Reader) (manifest.Content, error) {
 	return f.upload(ctx, r, 0)
 }
 
-// OpenStaged gives kept bytes back; ErrContentUnavailable when they are not here any more.
+// OpenStaged opens staged content for reading. Reads return [ErrContentUnavailable] if the content
+// is not available any more.
 func (f *FS) OpenStaged(ctx context.Context, c manifest.Content) io.ReadCloser {
 	return &File{Reader: f.cfg.Store.Open(ctx, c)}
 }
 
-// AddUnique gives kept bytes a name in a directory, which must exist: that of the path, or,
-// when something else has it, one beside it, such as "image (2).jpg"; then WriteResult.RequestedPath
-// is the path. Where the same bytes have one of these names already, nothing is
-// written, and WriteResult.AlreadyExisted is true.
+// AddUnique creates a file from staged content without replacing anything. The parent directory
+// must exist.
+//
+// If the path p is taken, the file gets a numbered name such as "image (2).jpg", and
+// WriteResult.RequestedPath is p. If one of those names already has the same content, nothing is
+// written and WriteResult.AlreadyExisted is true.
 func (f *FS) AddUnique(ctx context.Context, p string, c manifest.Content, modTime time.Time) (WriteResult, error) {
 	return f.addUnique(ctx, p, c, modTime, nil)
 }
@@ -70,14 +75,14 @@ func (f *FS) addUnique(ctx context.Context, p string, c manifest.Content, modTim
 	return a, err
 }
 
-// renumberConflictCopy gives a file a plain name that was put beside another: both came in the same
-// moment. Where that cannot be, it keeps the name that it has.
+// renumberConflictCopy gives a numbered name to a file that became a conflict copy because another
+// file with the same name was added concurrently. If that fails, the file keeps its current name.
 func (f *FS) renumberConflictCopy(ctx context.Context, s resolvedPath, a *WriteResult) {
 	dir, _ := Split(s.path)
 	if at, _ := Split(a.Info.Path); at != dir {
-		return // its folder went elsewhere
+		return // the file's folder was moved
 	}
-	for range 8 { // others may take the names that are free
+	for range 8 { // other writers may take the free names
 		_, name, err := f.findDuplicateOrFreeName(ctx, s, manifest.Content{Size: -1})
 		if err != nil {
 			return
@@ -92,8 +97,9 @@ func (f *FS) renumberConflictCopy(ctx context.Context, s resolvedPath, a *WriteR
 	}
 }
 
-// findDuplicateOrFreeName looks at what has a name, and at those numbered after it: it returns the file with
-// the same bytes, or the first name that is free.
+// findDuplicateOrFreeName examines the entry that has the name of s and the entries with numbered
+// variants of that name. It returns either the file that has the same content or the first free
+// name.
 func (f *FS) findDuplicateOrFreeName(ctx context.Context, s resolvedPath, c manifest.Content) (same *Info, free string, err error) {
 	dir, _ := Split(s.path)
 	existing, err := f.listNumberedVariants(ctx, dir, s.name)
@@ -112,7 +118,7 @@ func (f *FS) findDuplicateOrFreeName(ctx context.Context, s resolvedPath, c mani
 		if !taken || e.IsDir || e.Size != c.Size {
 			continue
 		}
-		fullEntry, err := f.stat(ctx, Join(dir, e.Name)) // a list has no contents
+		fullEntry, err := f.stat(ctx, Join(dir, e.Name)) // directory listings do not include content
 		if err != nil && !errors.Is(err, ErrNotFound) {
 			return nil, "", err
 		}
@@ -123,7 +129,8 @@ func (f *FS) findDuplicateOrFreeName(ctx context.Context, s resolvedPath, c mani
 	}
 }
 
-// listNumberedVariants returns what stands in a directory with a name like one beside a name, by folded names.
+// listNumberedVariants returns the entries of a directory whose names look like numbered variants
+// of name, keyed by case-folded name.
 func (f *FS) listNumberedVariants(ctx context.Context, dir, name string) (map[string]catalog.Entry, error) {
 	existing := map[string]catalog.Entry{}
 	start := foldCase(NumberedName(name, 2))
@@ -147,12 +154,12 @@ func (f *FS) listNumberedVariants(ctx context.Context, dir, name string) (map[st
 	}
 }
 
-// foldCase is a name as the catalog compares it.
+// foldCase returns a name in the case-folded form in which the catalog compares names.
 func foldCase(name string) string {
 	return strings.Map(func(r rune) rune { return unicode.ToLower(unicode.ToUpper(r)) }, name)
 }
 
-// NumberedName returns the n-th name beside a name: "image.jpg", "image (2).jpg", …
+// NumberedName returns the nth variant of a name: "image.jpg", "image (2).jpg", and so on.
 func NumberedName(name string, n int) string {
 	if n < 2 {
 		return name
@@ -165,13 +172,14 @@ func NumberedName(name string, n int) string {
 	return truncateUTF8(strings.TrimSuffix(name, ext), maxNameBytes-len(suffix)-len(ext)) + suffix + ext
 }
 
-// EnsureFolder makes a directory and all above it, unless they are there; a file that has
-// one of the names keeps it. It returns where the directory is.
+// EnsureFolder creates a directory and all its parents, unless they exist. If a file has one of the
+// names, the file keeps it and the directory gets a numbered name. EnsureFolder returns the actual
+// path of the directory.
 func (f *FS) EnsureFolder(ctx context.Context, p string) (string, error) {
 	return f.NewFolderCreator().EnsureFolder(ctx, p)
 }
 
-// ensureSubfolder is EnsureFolder of a name in a directory that is there.
+// ensureSubfolder is like [FS.EnsureFolder] for a single name in an existing directory.
 func (f *FS) ensureSubfolder(ctx context.Context, dir, name string) (string, error) {
 	for n := 1; ; n++ {
 		at, err := f.mkdirIfMissing(ctx, Join(dir, NumberedName(name, n)))
@@ -181,20 +189,21 @@ func (f *FS) ensureSubfolder(ctx context.Context, dir, name string) (string, err
 	}
 }
 
-// mkdirIfMissing makes a directory unless it is there; ErrExists when a file is.
+// mkdirIfMissing creates a directory unless it exists. It returns [ErrExists] if a file has the
+// path.
 func (f *FS) mkdirIfMissing(ctx context.Context, p string) (string, error) {
 	e, err := f.stat(ctx, p)
 	if errors.Is(err, ErrNotFound) {
 		var a WriteResult
 		a, err = f.Mkdir(ctx, p, WriteOptions{})
-		if same, ok := errors.AsType[*NameCollisionError](err); ok { // “photos” goes into “Photos”
+		if same, ok := errors.AsType[*NameCollisionError](err); ok { // for example, "photos" resolves to the existing "Photos"
 			dir, _ := Split(p)
 			return f.mkdirIfMissing(ctx, Join(dir, same.ExistingName))
 		}
 		if !errors.Is(err, ErrExists) {
 			return a.Info.Path, err
 		}
-		e, err = f.stat(ctx, p) // it was made in this moment
+		e, err = f.stat(ctx, p) // it was created concurrently
 	}
 	if err == nil && !e.IsDir {
 		err = ErrExists
@@ -202,9 +211,9 @@ func (f *FS) mkdirIfMissing(ctx context.Context, p string) (string, error) {
 	return p, err
 }
 
-// SanitizePath changes the names of a path as little as is needed for this box to keep them: other
-// systems allow control characters, and names that are longer in bytes. What no
-// name can come from stays, and is refused by Clean.
+// SanitizePath changes the names in a path as little as necessary for this box to store them. Other
+// systems allow control characters and names with more bytes. Parts that cannot be turned into a
+// valid name are left as they are, and [Clean] rejects them.
 func SanitizePath(p string) string {
 	names := strings.Split(strings.ToValidUTF8(p, "�"), "/")
 	for i, name := range names {
@@ -226,7 +235,7 @@ func SanitizePath(p string) string {
 	return strings.Join(names, "/")
 }
 
-// truncateUTF8 shortens s to at most n bytes, between two characters.
+// truncateUTF8 shortens s to at most n bytes without splitting a character.
 func truncateUTF8(s string, n int) string {
 	if len(s) <= n {
 		return s

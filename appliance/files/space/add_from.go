@@ -6,15 +6,16 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// LocalContentChecker is a Store that knows which bytes lie at this box.
+// LocalContentChecker is implemented by a Store that knows which content is stored on this box.
 type LocalContentChecker interface {
-	// HasContentLocally reports whether all bytes of a content of the space are here, and stay as long as it has them.
+	// HasContentLocally reports whether all bytes of some content of the space are on this box and
+	// will remain there for as long as the space contains that content.
 	HasContentLocally(ctx context.Context, c manifest.Content) bool
 }
 
-// AddFromSpace has a file of another space Arrive here, with its time and the properties that are named.
-// Equal bytes are stored once at a box; those that this box lacks are fetched first, so the
-// answer is as good as that of an upload.
+// AddFromSpace adds a file from another space in the same way as [FS.AddUnique]. It preserves the
+// modification time and the named properties. A box stores identical content only once. Content
+// that this box lacks is fetched first, so the result is as durable as that of an upload.
 func (f *FS) AddFromSpace(ctx context.Context, from *FS, src, dst string, props ...string) (WriteResult, error) {
 	if f.cfg.ReadOnly {
 		return WriteResult{}, ErrReadOnly
@@ -43,10 +44,12 @@ func (f *FS) AddFromSpace(ctx context.Context, from *FS, src, dst string, props 
 	return f.addUnique(ctx, dst, c, clientModTime(e), keptProps)
 }
 
-// maxConcurrentFetches is how many contents one view fetches at once: each holds a few chunks in memory.
+// maxConcurrentFetches is the number of contents that one view fetches concurrently. Each fetch
+// holds a few chunks in memory.
 const maxConcurrentFetches = 8
 
-// importContent sees to it that a write of this space can name a content of another.
+// importContent ensures that content from another space is stored so that a write to this space can
+// refer to it.
 func (f *FS) importContent(ctx context.Context, from *FS, c manifest.Content) (manifest.Content, error) {
 	if h, ok := from.cfg.Store.(LocalContentChecker); ok && h.HasContentLocally(ctx, c) {
 		return c, nil
@@ -62,7 +65,7 @@ func (f *FS) importContent(ctx context.Context, from *FS, c manifest.Content) (m
 	body := &errorRecordingReader{r: file}
 	staged, err := f.upload(ctx, body, c.Size)
 	if body.err != nil {
-		return staged, body.err // no upload was cut: the bytes are out of reach
+		return staged, body.err // the source is unavailable; this is not a truncated upload
 	}
 	return staged, err
 }

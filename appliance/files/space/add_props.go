@@ -7,7 +7,8 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// AddUniqueWithProps is Arrive for a file that has properties from its first moment on.
+// AddUniqueWithProps is like [FS.AddUnique] but creates the file with the given properties in the
+// same write.
 func (f *FS) AddUniqueWithProps(ctx context.Context, p string, c manifest.Content, modTime time.Time, props map[string][]byte) (WriteResult, error) {
 	return f.addUnique(ctx, p, c, modTime, props)
 }

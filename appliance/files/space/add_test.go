@@ -38,7 +38,8 @@ func listNames(t *testing.T, fs *space.FS, dir string) (names []string) {
 	return names
 }
 
-// Rule: the same name is not the same file, and the same bytes are not stored twice.
+// TestAddUnique_NeverReplaces checks that different files with the same name are all kept, and that
+// the same content is not stored twice.
 func TestAddUnique_NeverReplaces(t *testing.T) {
 	fs := space.New(space.Config{Store: spacetest.New(t), Account: "ada"})
 	for i, want := range []string{"/Image.JPG", "/image (2).jpg", "/image (3).jpg"} {
@@ -57,7 +58,8 @@ func TestAddUnique_NeverReplaces(t *testing.T) {
 	}
 }
 
-// Rule: what comes in one moment gets names like what comes one after the other.
+// TestAddUnique_ConcurrentFilesGetNumberedNames checks that files that are added concurrently get
+// the same kind of numbered names as files that are added one after the other.
 func TestAddUnique_ConcurrentFilesGetNumberedNames(t *testing.T) {
 	fs := space.New(space.Config{Store: spacetest.New(t), Account: "ada"})
 	var all sync.WaitGroup
@@ -82,7 +84,7 @@ func TestAddUnique_ConcurrentFilesGetNumberedNames(t *testing.T) {
 func TestEnsureFolder(t *testing.T) {
 	fs := space.New(space.Config{Store: spacetest.New(t), Account: "ada"})
 	stageAndAdd(t, fs, "/Holiday", "a text without an ending")
-	for range 2 { // a second time, it is there
+	for range 2 { // the second time, the folder already exists
 		at, err := fs.EnsureFolder(t.Context(), "/Holiday/Sea")
 		if err != nil || at != "/Holiday (2)/Sea" {
 			t.Fatalf("%q, %v", at, err)
@@ -96,7 +98,8 @@ func TestEnsureFolder(t *testing.T) {
 	}
 }
 
-// Rule: names of other systems are changed as little as is needed, and then can be kept.
+// TestSanitizePath checks that names from other systems are changed as little as necessary to make
+// them valid.
 func TestSanitizePath(t *testing.T) {
 	long := strings.Repeat("夏", 100)
 	for in, want := range map[string]string{
@@ -127,7 +130,8 @@ func FuzzFit(f *testing.F) {
 	})
 }
 
-// Rule: what was kept can be read back, and is no file before it has a name.
+// TestOpenStaged_ReadsUnnamedContent checks that staged content can be read back and does not
+// appear as a file before it has a name.
 func TestOpenStaged_ReadsUnnamedContent(t *testing.T) {
 	fs := space.New(space.Config{Store: spacetest.New(t), Account: "ada"})
 	want := strings.Repeat("red hens ", 100_000)

@@ -1,5 +1,5 @@
 package space
 
-// AppUploadedProp is a property of the top folder. It is there once an app has sent a file: a password that was
-// made for one does not say that anything arrives.
+// AppUploadedProp is a property of the root folder. It is set once a client app has uploaded a
+// file. The existence of an app password alone does not show that the app uploads anything.
 const AppUploadedProp = "redhen:app"

@@ -1,16 +1,18 @@
 package space
 
-// CodedError is an error that brings its own words.
+// CodedError is an error that specifies its own user-facing message.
 type CodedError struct {
-	// Cause is the error of this package that it counts as. It gives the status.
+	// Cause is the error of this package that the CodedError matches. It determines the HTTP
+	// status.
 	Cause error
-	// Code names the texts "trouble.CODE.what", ".lost" and ".do". Pairs fill the first.
+	// Code selects the messages "trouble.CODE.what", ".lost" and ".do". MessageArgs holds the name
+	// and value pairs that fill in the first of them.
 	Code        string
 	MessageArgs []any
 }
 
-// Error tells the code.
+// Error returns the code and the text of the underlying error.
 func (r *CodedError) Error() string { return r.Code + ": " + r.Cause.Error() }
 
-// Unwrap returns what it counts as.
+// Unwrap returns r.Cause.
 func (r *CodedError) Unwrap() error { return r.Cause }

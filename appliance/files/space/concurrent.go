@@ -2,11 +2,12 @@ package space
 
 import "golang.org/x/sync/errgroup"
 
-// MaxConcurrentWrites is how many writes that hold few bytes are worth making at once: each waits for the other houses.
+// MaxConcurrentWrites is the number of small writes that are worth issuing concurrently.
+// Concurrency helps because each write waits for the other houses.
 const MaxConcurrentWrites = 128
 
-// WriteConcurrently makes a write for each of some things, side by side, and returns what became of them, in their order.
-// No write may build on another.
+// WriteConcurrently calls write for each element concurrently and returns the results and errors in
+// the order of the elements. No write may depend on another.
 func WriteConcurrently[T any](items []T, write func(T) (WriteResult, error)) ([]WriteResult, []error) {
 	results, errs := make([]WriteResult, len(items)), make([]error, len(items))
 	var group errgroup.Group
@@ -17,6 +18,6 @@ func WriteConcurrently[T any](items []T, write func(T) (WriteResult, error)) ([]
 			return nil
 		})
 	}
-	_ = group.Wait() // each has its own error
+	_ = group.Wait() // never fails: each write's error is in errs
 	return results, errs
 }

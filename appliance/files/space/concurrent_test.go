@@ -14,7 +14,7 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// slowStore is a store whose writes take a second.
+// slowStore is a store whose writes take one second.
 type slowStore struct{ *spacetest.Store }
 
 func (d slowStore) Write(ctx context.Context, by ident.AccountID, op catalog.Op, minCopies int) (catalog.Outcome, int, error) {
@@ -22,7 +22,8 @@ func (d slowStore) Write(ctx context.Context, by ident.AccountID, op catalog.Op,
 	return d.Store.Write(ctx, by, op, minCopies)
 }
 
-// A tree is made, and copied, in about as many round trips as it is deep.
+// TestTreeWrites_RunConcurrently checks that creating or copying a tree takes about as many round
+// trips as the tree has levels.
 func TestTreeWrites_RunConcurrently(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs, ctx := space.New(space.Config{Store: slowStore{spacetest.New(t)}, Account: "00000000000000aa"}), t.Context()

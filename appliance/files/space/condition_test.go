@@ -11,7 +11,7 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// racingStore has another write stand in the log in front of each.
+// racingStore is a store that puts another write into the log ahead of each write.
 type racingStore struct {
 	*spacetest.Store
 	beforeWrite func()

@@ -7,16 +7,18 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// FavouriteProp is the property by which apps and pages mark a favourite. It is one person's, and goes to no other space.
+// FavouriteProp is the property with which clients and the web interface mark a favourite. It
+// belongs to one user and is not copied to other spaces.
 const FavouriteProp = "{http://owncloud.org/ns}favorite"
 
-// IsSameSpace reports whether two views are of one space of a circle.
+// IsSameSpace reports whether f and o are views of the same space of a circle.
 func (f *FS) IsSameSpace(o *FS) bool {
 	shard := f.Identity().Shard
 	return f == o || shard != 0 && shard == o.Identity().Shard
 }
 
-// CopyFrom is Copy for what stands in another space, which may be all of it. Bytes that are at this box are not copied.
+// CopyFrom is like [FS.Copy] for a source in another space. The source may be the root of that
+// space. Content that is already on this box is not copied.
 func (f *FS) CopyFrom(ctx context.Context, from *FS, src, dst string, opt CopyOptions) (WriteResult, error) {
 	src, err := Clean(src)
 	if err != nil {
@@ -37,14 +39,15 @@ func (f *FS) CopyFrom(ctx context.Context, from *FS, src, dst string, opt CopyOp
 	return f.copyReplacing(ctx, src, e, to, opt)
 }
 
-// MoveFrom is Move for what stands in another space: it is copied, and then removed there, from where it can come back
-// for 30 days. If it was changed meanwhile, both stay, and the error is ErrPrecondition.
+// MoveFrom is like [FS.Move] for a source in another space. It copies the source and then moves it
+// to the trash of that space, from which it can be restored for 30 days. If the source changed in
+// the meantime, both remain and the error is [ErrPrecondition].
 func (f *FS) MoveFrom(ctx context.Context, from *FS, src, dst string, opt MoveOptions) (WriteResult, error) {
 	s, err := from.resolveExisting(ctx, src)
 	if err != nil {
 		return WriteResult{}, err
 	}
-	e, err := from.stat(ctx, s.path) // with its digest
+	e, err := from.stat(ctx, s.path) // stat also returns the digest
 	if err != nil {
 		return WriteResult{}, err
 	}
@@ -63,7 +66,7 @@ func (f *FS) MoveFrom(ctx context.Context, from *FS, src, dst string, opt MoveOp
 	return a, err
 }
 
-// checkRemovable refuses what is, or has in it, what the account may not change.
+// checkRemovable returns an error if the account may not change the entry or something inside it.
 func (f *FS) checkRemovable(ctx context.Context, p string, e catalog.Entry) error {
 	switch {
 	case f.cfg.ReadOnly:
@@ -76,7 +79,7 @@ func (f *FS) checkRemovable(ctx context.Context, p string, e catalog.Entry) erro
 	return f.forEachEntry(ctx, p, func(e catalog.Entry) error { return f.checkRemovable(ctx, Join(p, e.Name), e) })
 }
 
-// sourceFS is the space from which a copy into f is made.
+// sourceFS returns the space from which a copy into f reads.
 func (o CopyOptions) sourceFS(f *FS) *FS {
 	if o.srcFS != nil {
 		return o.srcFS
@@ -84,7 +87,7 @@ func (o CopyOptions) sourceFS(f *FS) *FS {
 	return f
 }
 
-// propsForCopy returns the properties of a copy.
+// propsForCopy returns the properties that a copy of e gets.
 func (o CopyOptions) propsForCopy(e catalog.Entry) map[string][]byte {
 	if o.srcFS == nil {
 		return e.Props

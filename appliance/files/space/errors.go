@@ -12,102 +12,115 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// What can be wrong with a request. Errors of this package match one of these, or
-// are faults of this box.
+// The errors that a request can cause. Every error returned by this package either matches one of
+// these or indicates a fault of this box.
 var (
-	// ErrNotFound: nothing has that name.
+	// ErrNotFound indicates that no entry has the given name.
 	ErrNotFound = errors.New("not found")
-	// ErrNoParent: the directory that something should go into does not exist.
+	// ErrNoParent indicates that the parent directory does not exist.
 	ErrNoParent = errors.New("no such directory to put it into")
-	// ErrExists: something has that name already.
+	// ErrExists indicates that an entry with the name already exists.
 	ErrExists = errors.New("exists already")
-	// ErrNameCollision: something has a name that counts as the same.
+	// ErrNameCollision indicates that an entry has an equivalent name, such as one that differs
+	// only in case.
 	ErrNameCollision = errors.New("a name that counts as the same is taken")
-	// ErrPrecondition: it is not the version that the caller named.
+	// ErrPrecondition indicates that the entry does not have the version that the caller specified.
 	ErrPrecondition = errors.New("changed meanwhile")
-	// ErrLocked: another program holds a lock on it.
+	// ErrLocked indicates that another client holds a lock on the entry.
 	ErrLocked = errors.New("locked")
-	// ErrNoLock: there is no such lock, or no longer.
+	// ErrNoLock indicates that the lock does not exist or has ended.
 	ErrNoLock = errors.New("no such lock")
-	// ErrFull: no room is left.
+	// ErrFull indicates that no free space is left.
 	ErrFull = errors.New("no room left")
-	// ErrFullAfterPurge: none is left, although removed files went for it.
+	// ErrFullAfterPurge indicates that no free space is left even though files were purged from the
+	// trash.
 	ErrFullAfterPurge = fmt.Errorf("%w still", ErrFull)
-	// ErrFullTemporarily: none is left, and none can be made until the houses are together again.
+	// ErrFullTemporarily indicates that no free space is left and that none can be freed until all
+	// houses are reachable again and no replica is being moved.
 	ErrFullTemporarily = fmt.Errorf("%w for now", ErrFull)
-	// ErrFullUntilBoxUpdated: none is left, and removed files make none until a box is updated.
+	// ErrFullUntilBoxUpdated indicates that no free space is left and that deleted files free no
+	// space until a box is updated.
 	ErrFullUntilBoxUpdated = fmt.Errorf("%w until a box is updated", ErrFull)
-	// ErrBoxOutdated: a box of the circle must be updated first.
+	// ErrBoxOutdated indicates that a box of the circle must be updated first.
 	ErrBoxOutdated = errors.New("a box must be updated first")
-	// ErrTooFewHouses: the caller insisted on more houses than are in reach.
+	// ErrTooFewHouses indicates that the caller required more houses than are reachable.
 	ErrTooFewHouses = errors.New("needs one more house")
-	// ErrCatalogCorrupt: the list of the files is damaged here, and no other box answers for it.
+	// ErrCatalogCorrupt indicates that the catalog is corrupt on this box and that no other box
+	// answers in its place.
 	ErrCatalogCorrupt = errors.New("the list is damaged")
-	// ErrUnreachable: no box that holds the space answers.
+	// ErrUnreachable indicates that no box with a replica of the space responds.
 	ErrUnreachable = errors.New("no copy in reach")
-	// ErrSpaceLost: nor will one, since no house has a copy. Its status is never one that a program takes for a removal.
+	// ErrSpaceLost indicates that no house has a replica of the space, so none will respond. Its
+	// HTTP status is never one that a client would interpret as a deletion.
 	ErrSpaceLost = fmt.Errorf("%w: lost", ErrUnreachable)
-	// ErrSpaceLeftInSplit: no house of this circle has one, but the other side of a parting does.
+	// ErrSpaceLeftInSplit indicates that no house of this circle has a replica of the space, but
+	// that the other side of a circle split has one.
 	ErrSpaceLeftInSplit = fmt.Errorf("%w here: with the other side", ErrSpaceLost)
-	// ErrBoxBehindClient: this box may lack what the program that asks has seen at another.
+	// ErrBoxBehindClient indicates that this box may lack changes that the client has already seen
+	// at another box.
 	ErrBoxBehindClient = errors.New("may be behind")
-	// ErrNotYetReplicated: it is kept in this house alone, and the program must not count on it yet.
+	// ErrNotYetReplicated indicates that the write is stored only in this house, so the client must
+	// not rely on it yet.
 	ErrNotYetReplicated = errors.New("in one house so far")
-	// ErrUploadPartsMismatch: the parts of a file do not follow each other, or do not add up.
+	// ErrUploadPartsMismatch indicates that the parts of a file are not consecutive or do not add
+	// up to its size.
 	ErrUploadPartsMismatch = errors.New("parts do not fit")
-	// ErrTooManyUploads: too many files are arriving in this moment.
+	// ErrTooManyUploads indicates that too many uploads are in progress.
 	ErrTooManyUploads = errors.New("too many uploads")
-	// ErrContentUnavailable: the bytes of this version are at no box in reach.
+	// ErrContentUnavailable indicates that no reachable box has the content of this file version.
 	ErrContentUnavailable = errors.New("bytes not in reach")
-	// ErrContentLost: nor will they be, since the circle has no other box.
+	// ErrContentLost indicates that the content will remain unavailable because the circle has no
+	// other box to fetch it from.
 	ErrContentLost = fmt.Errorf("%w: lost", ErrContentUnavailable)
-	// ErrNotDirectory: a file stands where a directory was meant.
+	// ErrNotDirectory indicates that a file was found where a directory was expected.
 	ErrNotDirectory = errors.New("not a directory")
-	// ErrIsDirectory: a directory stands where a file was meant.
+	// ErrIsDirectory indicates that a directory was found where a file was expected.
 	ErrIsDirectory = errors.New("is a directory")
-	// ErrCycle: a directory cannot go into itself.
+	// ErrCycle indicates an attempt to move or copy a directory into itself.
 	ErrCycle = errors.New("would be inside itself")
-	// ErrBadName: no file can have that name.
+	// ErrBadName indicates that a name is not a valid file name.
 	ErrBadName = errors.New("not a possible name")
-	// ErrTooDeep: nothing new is put below so many directories.
+	// ErrTooDeep indicates that a path has too many directory levels for a new entry.
 	ErrTooDeep = fmt.Errorf("%w: too deep", ErrBadName)
-	// ErrLimitExceeded: more than one request, file or space may hold.
+	// ErrLimitExceeded indicates that a limit of a request, a file or a space was exceeded.
 	ErrLimitExceeded = errors.New("too many")
-	// ErrUploadTruncated: the bytes ended before their announced length.
+	// ErrUploadTruncated indicates that an upload ended before its declared length.
 	ErrUploadTruncated = errors.New("upload cut short")
-	// ErrReadOnly: the account may read here and not write.
+	// ErrReadOnly indicates that the account may read here but may not write.
 	ErrReadOnly = errors.New("read only")
-	// ErrNotAuthor is ErrReadOnly for an account that may add, and change only what it wrote itself.
+	// ErrNotAuthor is the form of ErrReadOnly for an account that may add files but may modify only
+	// those that it wrote itself.
 	ErrNotAuthor = fmt.Errorf("somebody else's: %w", ErrReadOnly)
 )
 
-// NameCollisionError is ErrNameCollision with both names.
+// NameCollisionError is the form of [ErrNameCollision] that includes both names.
 type NameCollisionError struct{ Name, ExistingName string }
 
-// Error tells the names.
+// Error returns a message that includes both names.
 func (e *NameCollisionError) Error() string {
 	return e.Name + ": " + ErrNameCollision.Error() + ": " + e.ExistingName
 }
 
-// Is makes it an ErrNameCollision.
+// Is reports whether target is ErrNameCollision.
 func (e *NameCollisionError) Is(target error) bool { return target == ErrNameCollision }
 
-// UserError is an error in the words of a person.
+// UserError describes an error in terms that can be shown to a user.
 type UserError struct {
-	// Status is the HTTP status.
+	// Status is the HTTP status code.
 	Status int
-	// Problem happened, what of it is Lost, and the one thing to Do: a sentence each.
+	// Problem says what happened, DataLoss says what was lost, and Advice gives the one action to
+	// take. Each is one sentence.
 	Problem, DataLoss, Advice string
 }
 
-// String returns the three sentences as one line.
+// String returns the three sentences on one line.
 func (t UserError) String() string { return t.Problem + " " + t.DataLoss + " " + t.Advice }
 
-// ExplainError returns the words for err in English. Every door uses it, so that the same
-// trouble has the same words everywhere.
+// ExplainError returns the user-facing description of err in English. Every frontend uses it, so
+// that the same error has the same message everywhere.
 func ExplainError(err error) UserError { return ExplainErrorIn(i18n.English(), err) }
 
-// ExplainErrorIn returns the words for err in a language.
+// ExplainErrorIn returns the user-facing description of err in the language of w.
 func ExplainErrorIn(w *i18n.Translator, err error) UserError {
 	if r, ok := errors.AsType[*CodedError](err); ok {
 		return newUserError(w, ExplainErrorIn(w, r.Cause).Status, r.Code, r.MessageArgs...)
@@ -126,7 +139,8 @@ func ExplainErrorIn(w *i18n.Translator, err error) UserError {
 	return newUserError(w, http.StatusInternalServerError, "inside")
 }
 
-// UserErrorForCode returns the words of a trouble that is no error of this package, by its code.
+// UserErrorForCode returns the user-facing description for a message code. It is for problems that
+// are not errors of this package.
 func UserErrorForCode(w *i18n.Translator, status int, code string) UserError {
 	return newUserError(w, status, code)
 }
@@ -140,15 +154,16 @@ func newUserError(w *i18n.Translator, status int, code string, args ...any) User
 	return t
 }
 
-// errorMapping is one row of the table.
+// errorMapping maps an error to its HTTP status and its message code.
 type errorMapping struct {
 	err    error
 	status int
 	code   string
 }
 
-// errorMappings is the table, the first match counts. The texts are "trouble.CODE.what",
-// ".lost" and ".do"; without a ".lost" nothing was changed.
+// errorMappings returns the table of error mappings, in which the first match wins. The message
+// keys are "trouble.CODE.what", ".lost" and ".do". If a code has no ".lost" message, the user is
+// told that nothing was changed.
 func errorMappings() []errorMapping {
 	return []errorMapping{
 		{ErrNotFound, http.StatusNotFound, "missing"},

@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// A person hears what happened, what is lost, and one thing to do; never an error of Go.
+// TestExplainError_AlwaysThreeSentences checks that a user is told what happened, what was lost,
+// and one thing to do, and is never shown a Go error.
 func TestExplainError_AlwaysThreeSentences(t *testing.T) {
 	rows := append(errorMappings(), errorMapping{errors.New("disk on fire"), 500, "inside"})
 	for _, row := range rows {

@@ -9,20 +9,20 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// encodeVersionTag returns a version as the inside of an ETag: the box's key, incarnation and
-// number in base64url, 58 characters or a few more. It is short because programs have
-// little room for what they send back: litmus, and others built on neon, cut an If
-// header of two ETags at 200 bytes.
+// encodeVersionTag encodes a version as the unquoted value of an ETag: the box's key, the
+// incarnation and the sequence number in base64url. The result has 58 characters or a few more. It
+// is kept short because clients have little room for the tags that they send back. litmus and other
+// clients built on neon truncate an If header with two ETags at 200 bytes.
 func encodeVersionTag(id catalog.WriteID) string {
 	key := id.Box.PublicKey()
 	if key == nil {
-		return id.String() // no box of ours; it is a name in a test
+		return id.String() // not a real box ID; only tests use such names
 	}
 	b := binary.BigEndian.AppendUint64(key[:len(key):len(key)], id.Incarnation)
 	return base64.RawURLEncoding.EncodeToString(binary.AppendUvarint(b, id.Seq))
 }
 
-// parseETag reads what Info.ETag wrote.
+// parseETag decodes an ETag produced by [Info.ETag].
 func parseETag(tag string) (id catalog.WriteID, err error) {
 	if len(tag) < 2 || tag[0] != '"' || tag[len(tag)-1] != '"' {
 		return id, ErrPrecondition

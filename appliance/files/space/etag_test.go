@@ -23,7 +23,7 @@ func TestETag_RoundTripsAndIsShort(t *testing.T) {
 		if err != nil || got != id {
 			t.Errorf("%v: %s is read as %v, %v", id, tag, got, err)
 		}
-		// Two of them, a lock token and what litmus writes between fit into 200 bytes.
+		// Two ETags, a lock token and the separators that litmus writes must fit into 200 bytes.
 		if id.Seq <= 1<<20 && len(tag) > 60 {
 			t.Errorf("%v: %d bytes, at most 60", id, len(tag))
 		}

@@ -8,8 +8,8 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// Find goes through what a query asks for below a directory, the newest first. Each
-// thousand costs a reading of all names there. It ends with the first error.
+// Find iterates over the entries below a directory that match a query, newest first. Every thousand
+// results cost one scan of all names below the directory. The iteration stops at the first error.
 func (f *FS) Find(ctx context.Context, dir string, q catalog.Query) iter.Seq2[Info, error] {
 	return func(yield func(Info, error) bool) {
 		dir, err := Clean(dir)
@@ -28,7 +28,8 @@ func (f *FS) Find(ctx context.Context, dir string, q catalog.Query) iter.Seq2[In
 	}
 }
 
-// Locate returns the file or directory whose node begins with seven bytes or more; ErrNotFound when none does.
+// Locate returns the file or directory whose node ID begins with prefix, which must have at least
+// seven bytes. It returns [ErrNotFound] if there is none.
 func (f *FS) Locate(ctx context.Context, prefix []byte) (Info, error) {
 	found, err := f.cfg.Store.Locate(ctx, prefix)
 	if err != nil {
@@ -37,7 +38,7 @@ func (f *FS) Locate(ctx context.Context, prefix []byte) (Info, error) {
 	return infoFromFound(found), nil
 }
 
-// Size returns the bytes of a file, or of all files below a directory.
+// Size returns the size in bytes of a file, or of all files below a directory.
 func (f *FS) Size(ctx context.Context, p string) (int64, error) {
 	p, err := Clean(p)
 	if err != nil {

@@ -6,7 +6,8 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// Fingerprint returns what files with the same bytes as that of a path have in common. No byte is read.
+// Fingerprint returns the content fingerprint of a file, which is equal for files with identical
+// content. It does not read the content.
 func (f *FS) Fingerprint(ctx context.Context, p string) (manifest.Fingerprint, error) {
 	p, err := Clean(p)
 	if err != nil {

@@ -5,27 +5,30 @@ import (
 	"sync"
 )
 
-// FolderCreator makes the directories of files that arrive side by side, each once: else all of them would ask
-// for it, and wait for each other's refusal. It remembers for as long as it lives, and is safe for concurrent use.
+// FolderCreator creates the directories for files that are added concurrently, and creates each
+// directory only once. Without it, every writer would try to create the same directory and wait to
+// be rejected. It remembers its results for its whole lifetime and is safe for concurrent use.
 type FolderCreator struct {
 	fs *FS
 
-	mu    sync.Mutex // guards made
+	mu    sync.Mutex // guards calls
 	calls map[string]*mkdirCall
 }
 
+// mkdirCall is a pending or finished creation of one directory.
 type mkdirCall struct {
-	done chan struct{} // closed when the rest is set
+	done chan struct{} // closed when path and err are set
 	path string
 	err  error
 }
 
-// NewFolderCreator returns one that has made none.
+// NewFolderCreator returns a FolderCreator that has not created any directory yet.
 func (f *FS) NewFolderCreator() *FolderCreator {
 	return &FolderCreator{fs: f, calls: map[string]*mkdirCall{}}
 }
 
-// EnsureFolder is EnsureFolder. The context of the first who asks for a directory counts for all.
+// EnsureFolder is like [FS.EnsureFolder]. The context of the first caller that requests a directory
+// applies to all callers that request it.
 func (d *FolderCreator) EnsureFolder(ctx context.Context, p string) (string, error) {
 	p, err := Clean(p)
 	if err != nil || p == "/" {

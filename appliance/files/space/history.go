@@ -9,8 +9,8 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// Versions returns the kept versions of a file, the newest first. Each is opened
-// with OpenVersion and made the newest again with Restore.
+// Versions returns the retained versions of a file, newest first. [FS.OpenVersion] opens one of
+// them, and [FS.RestoreVersion] makes it the current version again.
 func (f *FS) Versions(ctx context.Context, p string) ([]Info, error) {
 	p, err := Clean(p)
 	if err != nil {
@@ -32,7 +32,8 @@ func infoFromVersion(p string, v catalog.Version) Info {
 	return Info{Path: p, Name: name, Version: v.ID, Size: v.Content.Size, ModTime: timeFromMillis(v.ModTime), Created: timeFromMillis(v.Time), Author: v.Author}
 }
 
-// RestoreVersion makes a kept version of a file the newest again; what was the newest is kept.
+// RestoreVersion makes a retained version of a file the current version again. The version that was
+// current is retained.
 func (f *FS) RestoreVersion(ctx context.Context, p string, version catalog.WriteID, opt WriteOptions) (WriteResult, error) {
 	s, err := f.resolveExisting(ctx, p)
 	if err != nil {
@@ -42,22 +43,23 @@ func (f *FS) RestoreVersion(ctx context.Context, p string, version catalog.Write
 	return f.write(ctx, s, op, opt.MinCopies)
 }
 
-// TrashItem is a file or directory that was removed and can come back.
+// TrashItem is a deleted file or directory that can be restored.
 type TrashItem struct {
-	// Info is what it was; its Path is where.
+	// Info describes the item as it was. Its Path is the item's former location.
 	Info
-	// DeletedAt is when it was removed, By who did it.
+	// DeletedAt is when the item was deleted, and DeletedBy is the user who deleted it.
 	DeletedAt time.Time
 	DeletedBy ident.AccountID
-	// IsRejectedWrite is true when it never was in the tree: bytes of a write that could
-	// not be carried out, and were not thrown away.
+	// IsRejectedWrite reports that the item was never part of the tree. It holds the content of a
+	// write that could not be applied, which was retained instead of being discarded.
 	IsRejectedWrite bool
-	// PurgedFiles is how many files of a directory have gone for good to make room.
+	// PurgedFiles is the number of files in a directory that have been deleted permanently to free
+	// up space.
 	PurgedFiles int
 }
 
-// ListTrash returns up to limit of what was removed, and the cursor with which the
-// next page begins; the first begins with "", and after the last comes "".
+// ListTrash returns up to limit items from the trash and the cursor of the next page. The cursor of
+// the first page is "", and next is "" after the last page.
 func (f *FS) ListTrash(ctx context.Context, cursor string, limit int) (page []TrashItem, next string, err error) {
 	rows, err := f.cfg.Store.ListTrash(ctx, cursor, limit)
 	if err != nil {
@@ -75,9 +77,9 @@ func (f *FS) ListTrash(ctx context.Context, cursor string, limit int) (page []Tr
 	return page, next, nil
 }
 
-// RestoreFromTrash brings something removed back, with everything that is in it: to where it
-// was, or to the nearest directory that still exists. If its name was taken
-// meanwhile it stands beside.
+// RestoreFromTrash restores a deleted item with everything in it, either to its former location or
+// to the nearest directory that still exists. If its name has been taken in the meantime, the item
+// is restored as a conflict copy.
 func (f *FS) RestoreFromTrash(ctx context.Context, node catalog.NodeID, opt WriteOptions) (WriteResult, error) {
 	if f.cfg.ReadOnly {
 		return WriteResult{}, ErrReadOnly

@@ -7,15 +7,15 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// Identity is equal for all views of one space, whoever looks. It is a key for what is
-// worked out from a space and kept.
+// Identity identifies a space. It is equal for all views of the space, whatever their account, and
+// serves as a key for caching data derived from the space.
 type Identity struct {
-	// Shard is zero for a store that is none of a circle's.
+	// Shard is zero for a store that does not belong to a circle.
 	Shard ident.ShardID
 	store Store
 }
 
-// Identity returns which space this is a view of.
+// Identity returns the identity of the space that f is a view of.
 func (f *FS) Identity() Identity {
 	if s, ok := f.cfg.Store.(interface{ Shard() ident.ShardID }); ok {
 		return Identity{Shard: s.Shard()}
@@ -23,16 +23,17 @@ func (f *FS) Identity() Identity {
 	return Identity{store: f.cfg.Store}
 }
 
-// ReadOnly reports whether every write is refused.
+// ReadOnly reports whether the view rejects all writes.
 func (f *FS) ReadOnly() bool { return f.cfg.ReadOnly }
 
-// CanModify reports whether the account may change, move or remove a file of an author.
+// CanModify reports whether the account may modify, move or delete a file that was written by
+// author.
 func (f *FS) CanModify(author ident.AccountID) bool {
 	return !f.cfg.ReadOnly && (!f.cfg.OwnFilesOnly || author == f.cfg.Account)
 }
 
-// StatWithFingerprint returns what a file has in common with all that have the same bytes, and its
-// description. No byte of it is read.
+// StatWithFingerprint returns the content fingerprint of a file together with its Info. The
+// fingerprint is equal for files with identical content. The content itself is not read.
 func (f *FS) StatWithFingerprint(ctx context.Context, p string) (manifest.Fingerprint, Info, error) {
 	p, err := Clean(p)
 	if err != nil {

@@ -10,7 +10,8 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// upgradingStore is a store that switches to level 2 behind the first page of a list.
+// upgradingStore is a store that upgrades to format level 2 after the first page of a directory
+// listing.
 type upgradingStore struct{ *spacetest.Store }
 
 func (s upgradingStore) List(ctx context.Context, path, from string, limit int) ([]catalog.Entry, error) {
@@ -23,7 +24,8 @@ func (s upgradingStore) List(ctx context.Context, path, from string, limit int) 
 	return s.Store.List(ctx, path, from, limit)
 }
 
-// "ß" is the last name at level 1, and the first at level 2.
+// TestList_MissesNothingDuringFormatConversion relies on "ß" sorting last at format level 1 and
+// first at format level 2.
 func TestList_MissesNothingDuringFormatConversion(t *testing.T) {
 	store := spacetest.New(t)
 	store.Level = 1

@@ -13,37 +13,38 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// Lock keeps other programs from changing a file or directory for a while.
+// Lock is a WebDAV lock. It prevents other clients from changing a file or directory for a limited
+// time.
 type Lock struct {
-	// Token names the lock; who knows it may write.
+	// Token identifies the lock. Anyone who knows the token may write.
 	Token string
-	// Path is what is locked; Deep, everything below it too.
+	// Path is the locked path. If Recursive is true, everything below it is locked too.
 	Path      string
 	Recursive bool
-	// Owner is what the program said of itself.
+	// Owner is the client's own description of itself.
 	Owner string
 	// Author is the account that took the lock.
 	Author ident.AccountID
-	// Expires is when it ends by itself.
+	// Expires is when the lock expires.
 	Expires time.Time
 
 	node catalog.NodeID
 }
 
-// Covers reports whether the lock protects the path.
+// Covers reports whether the lock protects the path p.
 func (l Lock) Covers(p string) bool { return p == l.Path || l.Recursive && IsWithin(p, l.Path) }
 
-// LockOptions are the wishes of a Lock.
+// LockOptions holds the options of [FS.Lock].
 type LockOptions struct {
-	// Recursive locks everything below the path too.
+	// Recursive also locks everything below the path.
 	Recursive bool
-	// Owner is what the program says of itself.
+	// Owner is the client's own description of itself.
 	Owner string
-	// Timeout is how long the lock lives without a Refresh.
+	// Timeout is how long the lock lasts unless it is refreshed.
 	Timeout time.Duration
 }
 
-// Locks returns the locks of the space that have not ended.
+// Locks returns the locks of the space that have not expired.
 func (f *FS) Locks(ctx context.Context) ([]Lock, error) {
 	stored, err := f.cfg.Store.Locks(ctx)
 	if err != nil {
@@ -59,7 +60,7 @@ func (f *FS) Locks(ctx context.Context) ([]Lock, error) {
 	return locks, nil
 }
 
-// Lock locks what has the path; ErrLocked when another lock is in the way.
+// Lock locks the file or directory at p. It returns [ErrLocked] if another lock conflicts.
 func (f *FS) Lock(ctx context.Context, p string, opt LockOptions) (Lock, WriteResult, error) {
 	p, err := Clean(p)
 	if err != nil {
@@ -69,12 +70,12 @@ func (f *FS) Lock(ctx context.Context, p string, opt LockOptions) (Lock, WriteRe
 	return f.setLock(ctx, l, opt.Timeout)
 }
 
-// RefreshLock gives a lock more time; ErrNoLock when it has ended.
+// RefreshLock extends a lock. It returns [ErrNoLock] if the lock has ended.
 func (f *FS) RefreshLock(ctx context.Context, l Lock, d time.Duration) (Lock, WriteResult, error) {
 	return f.setLock(ctx, l, d)
 }
 
-// newLockToken draws a random UUID (RFC 9562, version 4) as a URN.
+// newLockToken returns a random UUID (RFC 9562, version 4) as a URN.
 func newLockToken() string {
 	var b [16]byte
 	rand.Read(b[:]) // never fails (crypto/rand, Go 1.24)
@@ -100,7 +101,8 @@ func (f *FS) lockNode(ctx context.Context, l Lock, e catalog.Entry) (WriteResult
 		Token: l.Token, Node: e.Node, Depth0: !l.Recursive, Owner: l.Owner, Author: f.cfg.Account, Expires: l.Expires.UnixMilli()}})
 }
 
-// applyLockOp takes or ends a lock; of the Answer only Kept is known.
+// applyLockOp applies an operation that sets or releases a lock. Only the Copies field of the
+// result is set.
 func (f *FS) applyLockOp(ctx context.Context, op catalog.Op) (WriteResult, error) {
 	out, copies, err := f.cfg.Store.Write(ctx, f.cfg.Account, op, 0)
 	if err != nil {
@@ -109,7 +111,8 @@ func (f *FS) applyLockOp(ctx context.Context, op catalog.Op) (WriteResult, error
 	return WriteResult{Copies: copies}, outcomeError(op, out)
 }
 
-// Unlock ends a lock, wherever what it locked is now; ErrNoLock when it has ended.
+// Unlock releases a lock, even if the locked entry has been moved. It returns [ErrNoLock] if the
+// lock has ended.
 func (f *FS) Unlock(ctx context.Context, l Lock) (WriteResult, error) {
 	if f.cfg.ReadOnly {
 		return WriteResult{}, ErrReadOnly
@@ -121,9 +124,10 @@ func (f *FS) Unlock(ctx context.Context, l Lock) (WriteResult, error) {
 	return a, err
 }
 
-// writeAndRebindLocks is write for what takes something away from places, or puts something else there.
+// writeAndRebindLocks is like write for an operation that removes or replaces the entries at the
+// given paths. It keeps the locks on those paths up to date.
 func (f *FS) writeAndRebindLocks(ctx context.Context, s resolvedPath, op catalog.Op, minCopies int, paths ...string) (WriteResult, error) {
-	if rules, err := f.cfg.Store.Rules(ctx); err == nil && rules.Level >= 2 { // the catalog sees to the locks
+	if rules, err := f.cfg.Store.Rules(ctx); err == nil && rules.Level >= 2 { // from format level 2 on, the catalog updates the locks
 		return f.write(ctx, s, op, minCopies)
 	}
 	locks, err := f.Locks(ctx)
@@ -137,21 +141,23 @@ func (f *FS) writeAndRebindLocks(ctx context.Context, s resolvedPath, op catalog
 	return a, err
 }
 
-// rebindLocks makes locks those of their places (RFC 4918 §7.6), after something came to
-// the places or went; a catalog of level 1 has them go along with what they lock. A lock holds for
-// what stands at its place now, and ends when nothing does: a program that writes a new
-// file, renames it over the old one and goes on writing has its lock.
+// rebindLocks keeps locks attached to their paths (RFC 4918 §7.6) after entries were moved to or
+// from those paths. This is needed because a catalog at format level 1 moves a lock along with the
+// locked entry.
 //
-// What was written is written, whatever becomes of the locks: they also end by themselves.
+// A lock applies to the entry that is now at its path, and ends if there is none. A client that
+// writes a new file, renames it over the old one and continues writing therefore keeps its lock.
+//
+// Errors are ignored. The write has succeeded regardless, and locks expire by themselves.
 func (f *FS) rebindLocks(ctx context.Context, locks []Lock, paths ...string) {
-	replacements := map[string]catalog.Entry{} // by the token of a lock whose place has another file now
+	replacements := map[string]catalog.Entry{} // by lock token: the new entry at the lock's path
 	for _, l := range locks {
 		if l.Author != f.cfg.Account || !slices.ContainsFunc(paths, func(p string) bool { return IsWithin(l.Path, p) }) {
 			continue
 		}
 		e, err := f.stat(ctx, l.Path)
 		if err == nil && e.Node == l.node {
-			continue // it got the bytes of another, and is the same file
+			continue // still the same file, although with another file's content
 		}
 		_, _ = f.Unlock(ctx, l)
 		if err == nil {

@@ -10,7 +10,7 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// Move gives a file or directory another name or place. No byte is copied.
+// Move renames or moves a file or directory. No content is copied.
 func (f *FS) Move(ctx context.Context, from, to string, opt MoveOptions) (WriteResult, error) {
 	src, err := f.resolveExisting(ctx, from)
 	if err != nil {
@@ -23,7 +23,7 @@ func (f *FS) Move(ctx context.Context, from, to string, opt MoveOptions) (WriteR
 	if err := checkSourceAndDest(src, dst, opt.Overwrite); err != nil {
 		return WriteResult{}, err
 	}
-	if dst.colliding != nil && dst.colliding.Node == src.entry.Node { // only the case changes
+	if dst.colliding != nil && dst.colliding.Node == src.entry.Node { // only the letter case changes
 		dst.colliding = nil
 	}
 	if err := dst.checkNoCollision(); err != nil {
@@ -37,7 +37,8 @@ func (f *FS) Move(ctx context.Context, from, to string, opt MoveOptions) (WriteR
 	return f.writeAndRebindLocks(ctx, dst, op, opt.MinCopies, src.path, dst.path)
 }
 
-// checkSourceAndDest refuses what a move or copy cannot mean.
+// checkSourceAndDest returns an error for a source and destination that make no sense for a move or
+// copy.
 func checkSourceAndDest(src, dst resolvedPath, overwrite bool) error {
 	switch {
 	case src.path == dst.path:
@@ -50,8 +51,8 @@ func checkSourceAndDest(src, dst resolvedPath, overwrite bool) error {
 	return nil
 }
 
-// Copy gives the bytes of a file, or of all files of a directory, a second name.
-// No byte is copied. It is not one step: if it breaks off, a part of a directory is there.
+// Copy copies a file, or a directory with all its files. The copies share the stored content, so no
+// bytes are copied. Copy is not atomic: if it is interrupted, a part of the directory may exist.
 func (f *FS) Copy(ctx context.Context, from, to string, opt CopyOptions) (WriteResult, error) {
 	src, err := f.resolveExisting(ctx, from)
 	if err != nil {
@@ -67,12 +68,12 @@ func (f *FS) Copy(ctx context.Context, from, to string, opt CopyOptions) (WriteR
 	return f.copyReplacing(ctx, src.path, *src.entry, dst, opt)
 }
 
-// copyReplacing copies an entry in the place of what stands at dst.
+// copyReplacing copies an entry to dst and replaces whatever is there.
 func (f *FS) copyReplacing(ctx context.Context, from string, e catalog.Entry, dst resolvedPath, opt CopyOptions) (WriteResult, error) {
 	if err := dst.checkNoCollision(); err != nil {
 		return WriteResult{}, err
 	}
-	if dst.entry != nil && !f.CanModify(dst.entry.Author) { // before any byte is fetched
+	if dst.entry != nil && !f.CanModify(dst.entry.Author) { // checked before any content is fetched
 		return WriteResult{}, ErrNotAuthor
 	}
 	locks, err := f.Locks(ctx)
@@ -94,7 +95,7 @@ func (f *FS) copyReplacing(ctx context.Context, from string, e catalog.Entry, ds
 	return a, err
 }
 
-// copyRecursive copies one entry and what is below it.
+// copyRecursive copies an entry and everything below it.
 func (f *FS) copyRecursive(ctx context.Context, from string, e catalog.Entry, dst resolvedPath, opt CopyOptions) (WriteResult, error) {
 	a, err := f.copyEntry(ctx, from, e, dst, opt)
 	if err != nil || !e.IsDir || opt.Shallow {
@@ -110,12 +111,12 @@ func (f *FS) copyRecursive(ctx context.Context, from string, e catalog.Entry, ds
 	return a, err
 }
 
-// copyEntry copies a file, or a directory without what is in it.
+// copyEntry copies a file, or a directory without its contents.
 func (f *FS) copyEntry(ctx context.Context, from string, e catalog.Entry, dst resolvedPath, opt CopyOptions) (WriteResult, error) {
 	if e.IsDir {
 		return f.mkdir(ctx, dst, opt.propsForCopy(e), opt.WriteOptions)
 	}
-	e, err := opt.sourceFS(f).stat(ctx, from) // a list has no contents
+	e, err := opt.sourceFS(f).stat(ctx, from) // directory listings do not include content
 	if err == nil && opt.srcFS != nil {
 		e.Content, err = f.importContent(ctx, opt.srcFS, e.Content)
 	}
@@ -129,15 +130,17 @@ func (f *FS) copyEntry(ctx context.Context, from string, e catalog.Entry, dst re
 	return f.write(ctx, dst, op, opt.MinCopies)
 }
 
-// treeCopier is the copy of a tree: its files and directories go side by side, each behind the directory that it is in.
+// treeCopier copies a directory tree. It copies files and directories concurrently, each one after
+// its parent directory.
 type treeCopier struct {
 	dest      *FS
 	opt       CopyOptions
 	group     *errgroup.Group
-	minCopies minTracker // houses that have one of them
+	minCopies minTracker // the fewest houses that have any one of the entries
 }
 
-// copyChildren copies the members of a directory. It does not wait for those that it finds a goroutine for.
+// copyChildren copies the entries of a directory. It does not wait for the entries that it can hand
+// to another goroutine.
 func (c *treeCopier) copyChildren(ctx context.Context, from string, dir Info) error {
 	return c.opt.sourceFS(c.dest).forEachEntry(ctx, from, func(e catalog.Entry) error {
 		copyChild := func() error {
@@ -158,7 +161,8 @@ func (c *treeCopier) copyChildren(ctx context.Context, from string, dir Info) er
 	})
 }
 
-// minTracker is the smallest of the numbers added, 0 before the first.
+// minTracker tracks the minimum of the numbers added to it. The minimum is 0 until the first number
+// is added.
 type minTracker struct {
 	mu    sync.Mutex
 	value int

@@ -10,7 +10,8 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// mapStoreError gives an error of a Store the meaning that the doors know.
+// mapStoreError wraps an error from a Store in the corresponding error of this package, which the
+// frontends recognize.
 func mapStoreError(err error) error {
 	if err == nil {
 		return nil
@@ -31,8 +32,8 @@ func mapStoreError(err error) error {
 	return err
 }
 
-// outcomeError returns why the catalog did not do what was asked; nil when it did,
-// or kept it beside.
+// outcomeError returns the reason why the catalog did not apply an operation. It returns nil if the
+// operation was applied, including as a conflict copy.
 func outcomeError(op catalog.Op, out catalog.Outcome) error {
 	switch out.Status {
 	case catalog.Done, catalog.ConflictCopy:
@@ -60,7 +61,7 @@ func outcomeError(op catalog.Op, out catalog.Outcome) error {
 	return fmt.Errorf("write ended as %v", out.Status)
 }
 
-// newWriteResult describes what was written.
+// newWriteResult builds the WriteResult of a successful write.
 func (f *FS) newWriteResult(ctx context.Context, s resolvedPath, op catalog.Op, out catalog.Outcome, copies int) WriteResult {
 	a := WriteResult{Copies: copies, IsConflictCopy: out.Status == catalog.ConflictCopy, Created: s.entry == nil}
 	a.Info = Info{Path: f.resultPath(ctx, s, out), Name: out.Name, NodeID: out.Node, Version: out.Version, Author: f.cfg.Account,
@@ -71,8 +72,9 @@ func (f *FS) newWriteResult(ctx context.Context, s resolvedPath, op catalog.Op, 
 	return a
 }
 
-// resultPath returns the path at which the effect of a write is: in the directory that
-// was meant, or, when that moved or is gone, wherever the file is found; empty when it is not.
+// resultPath returns the path at which a write took effect. Normally that is in the intended
+// directory. If that directory was moved or deleted, resultPath searches for the file and returns
+// "" if it is not found.
 func (f *FS) resultPath(ctx context.Context, s resolvedPath, out catalog.Outcome) string {
 	if s.path == "/" {
 		return "/"
@@ -83,7 +85,7 @@ func (f *FS) resultPath(ctx context.Context, s resolvedPath, out catalog.Outcome
 	}
 	found, _, err := f.cfg.Store.Search(ctx, out.Name, maxResultPathCandidates)
 	if err != nil {
-		return "" // the write is done, whatever can be read now
+		return "" // the write succeeded even though this read failed
 	}
 	for _, x := range found {
 		if x.Entry.Node == out.Node {
@@ -93,5 +95,6 @@ func (f *FS) resultPath(ctx context.Context, s resolvedPath, out catalog.Outcome
 	return ""
 }
 
-// maxResultPathCandidates is among how many files of one name the one that landed elsewhere is looked for.
+// maxResultPathCandidates is the number of files with the same name among which resultPath searches
+// for a file that ended up in another directory.
 const maxResultPathCandidates = 1000

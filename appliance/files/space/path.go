@@ -12,16 +12,19 @@ import (
 )
 
 const (
-	maxNameBytes = 255 // bytes of one name
-	// maxPathDepth bounds the names in one path. Nothing new is put deeper than catalog.MaxPathDepth,
-	// but a folder that is moved takes what is in it further down, and that stays in reach.
+	maxNameBytes = 255 // maximum length of one name
+	// maxPathDepth limits the number of names in a path. Nothing new is created deeper than
+	// [catalog.MaxPathDepth]. However, moving a folder can take its contents deeper than that, and
+	// they must remain accessible.
 	maxPathDepth = 4096
 )
 
-// Clean returns p in the one form that all doors use: "/" for the root, else
-// "/a/b" without a slash at the end, in NFC (a Mac sends NFD). Empty names and "."
-// are dropped. Everything that could not be a name is ErrBadName; so is "..", for no
-// honest client sends it.
+// Clean returns p in the canonical form that all frontends use: "/" for the root, and otherwise
+// "/a/b" without a trailing slash. Names are normalized to NFC, because macOS sends NFD. Empty
+// names and "." are dropped.
+//
+// Clean returns [ErrBadName] for any invalid name. That includes "..", which no legitimate client
+// sends.
 func Clean(p string) (string, error) {
 	if !utf8.ValidString(p) {
 		return "", fmt.Errorf("%w: not UTF-8", ErrBadName)
@@ -48,7 +51,7 @@ func Clean(p string) (string, error) {
 	return b.String(), nil
 }
 
-// CheckName reports with ErrBadName why a file cannot bear the name.
+// CheckName returns an error that wraps [ErrBadName] if name is not a valid file name.
 func CheckName(name string) error {
 	switch {
 	case name == "" || name == "." || name == "..":
@@ -61,13 +64,14 @@ func CheckName(name string) error {
 	return nil
 }
 
-// Split returns the directory and the last name of a clean path; for the root, "/" and "".
+// Split splits a clean path into its directory and its last name. For the root it returns "/" and
+// "".
 func Split(p string) (dir, name string) {
 	i := strings.LastIndexByte(p, '/')
 	return p[:max(i, 1)], p[i+1:]
 }
 
-// Join returns the path of a name in a directory.
+// Join returns the path of name in the directory dir.
 func Join(dir, name string) string {
 	if dir == "/" {
 		return "/" + name
@@ -75,10 +79,10 @@ func Join(dir, name string) string {
 	return dir + "/" + name
 }
 
-// IsWithin reports whether the clean path p is dir or below it.
+// IsWithin reports whether the clean path p is dir or lies below dir.
 func IsWithin(p, dir string) bool {
 	return p == dir || dir == "/" || strings.HasPrefix(p, dir+"/")
 }
 
-// isTooDeep reports whether nothing new can be put at a clean path.
+// isTooDeep reports whether a clean path is too deep for a new entry.
 func isTooDeep(p string) bool { return strings.Count(p, "/") > catalog.MaxPathDepth }

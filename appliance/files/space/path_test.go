@@ -32,7 +32,7 @@ func TestClean(t *testing.T) {
 func TestClean_RejectsInvalidPaths(t *testing.T) {
 	for _, in := range []string{
 		"..", "/a/../b", "/a/..", "/a\x00b", "/a\nb", "/a\x7fb", "/\xff", "/" + strings.Repeat("x", 256),
-		strings.Repeat("/a", 4097), "/" + strings.Repeat("\u0958", 60), // grows to 6 bytes each in NFC
+		strings.Repeat("/a", 4097), "/" + strings.Repeat("\u0958", 60), // each character grows to 6 bytes in NFC
 	} {
 		if got, err := Clean(in); !errors.Is(err, ErrBadName) {
 			t.Errorf("%q: got %q, %v; want ErrBadName", in, got, err)

@@ -8,22 +8,26 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// ErrFullExceptKeeperReserve: the disk has room, but that is the part which is its keeper's alone.
+// ErrFullExceptKeeperReserve indicates that the disk has free space, but that the remaining space
+// is reserved for the box's keeper.
 var ErrFullExceptKeeperReserve = fmt.Errorf("%w for others than the keeper", ErrFull)
 
-// ErrKeeperDiskLimit: the disk has room, but its keeper gives no more of it.
+// ErrKeeperDiskLimit indicates that the disk has free space, but that the box's keeper does not
+// allow more of it to be used.
 var ErrKeeperDiskLimit = fmt.Errorf("%w as far as the keeper gives it", ErrFull)
 
-// ErrQuotaExceeded: whoever owns the space has used up the room that the circle gives them.
+// ErrQuotaExceeded indicates that the owner of the space has used up the quota that the circle
+// grants them.
 var ErrQuotaExceeded = fmt.Errorf("%w for the owner", ErrFull)
 
-// OwnerQuotaError is ErrQuotaExceeded for the owner themselves, who may know the figures, in bytes, and whom to ask.
+// OwnerQuotaError is the form of [ErrQuotaExceeded] that the owner of the space receives. The owner
+// may see the figures, in bytes, and the keepers to ask for more.
 type OwnerQuotaError struct {
 	UsedBytes, QuotaBytes int64
 	Keepers               []string
 }
 
-// Error tells the figures.
+// Error returns a message that includes the usage and the quota.
 func (e *OwnerQuotaError) Error() string {
 	return fmt.Sprintf("%v: %d of %d bytes are taken", ErrQuotaExceeded, e.UsedBytes, e.QuotaBytes)
 }

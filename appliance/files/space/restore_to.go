@@ -6,7 +6,8 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// RestoreFromTrashTo is Undo to another place. What is back already stays where it is.
+// RestoreFromTrashTo is like [FS.RestoreFromTrash] but restores the item to the path p. An item
+// that has already been restored stays where it is.
 func (f *FS) RestoreFromTrashTo(ctx context.Context, node catalog.NodeID, p string, opt WriteOptions) (WriteResult, error) {
 	s, err := f.resolvePath(ctx, p)
 	if err != nil {

@@ -5,7 +5,8 @@ import (
 	"io"
 )
 
-// CheckFreeSpace returns ErrFull when an upload of so many bytes need not begin.
+// CheckFreeSpace returns [ErrFull] if an upload of size bytes cannot succeed and therefore should
+// not be started.
 func (f *FS) CheckFreeSpace(ctx context.Context, size int64) error {
 	if f.cfg.CheckFreeSpace == nil {
 		return nil
@@ -13,11 +14,11 @@ func (f *FS) CheckFreeSpace(ctx context.Context, size int64) error {
 	return f.cfg.CheckFreeSpace(ctx, size)
 }
 
-// WithSizeHint returns r with word of about how many bytes it will give. On a full disk
-// nothing is removed for good for more than can fit.
+// WithSizeHint annotates r with the approximate number of bytes that it will yield. On a full disk,
+// the hint prevents the trash from being purged for an upload that would not fit anyway.
 func WithSizeHint(r io.Reader, size int64) io.Reader { return sizeHintReader{r, size} }
 
-// SizeHint returns that number, zero when r came without one.
+// SizeHint returns the size that [WithSizeHint] attached to r, or zero if r has no hint.
 func SizeHint(r io.Reader) int64 {
 	e, _ := r.(sizeHintReader)
 	return max(e.size, 0)

@@ -9,22 +9,23 @@ import (
 	"redhen/provision/text/charset"
 )
 
-// SniffResult is what the first bytes of a file tell.
+// SniffResult describes what was detected in the first bytes of a file.
 type SniffResult struct {
 	Kind filetype.Type
-	// Charset is that of a text.
+	// Charset is the character encoding of a text file.
 	Charset charset.Encoding
-	// TextPreview is the beginning of a text, as people read it; More says that it goes on.
+	// TextPreview is the decoded beginning of a text file. Truncated reports that the file
+	// continues after it.
 	TextPreview string
 	Truncated   bool
 }
 
 const (
-	maxTextPreviewBytes = 32 << 10 // of a text that is shown
-	maxCharsetScanBytes = 1 << 20  // within which a text has to have a letter that ASCII has not
+	maxTextPreviewBytes = 32 << 10 // bytes of a text file that are shown
+	maxCharsetScanBytes = 1 << 20  // bytes that are searched for a non-ASCII character
 )
 
-// MediaType returns the media type, with the coding of a text as it is.
+// MediaType returns the media type. For a text file it includes the detected charset.
 func (s SniffResult) MediaType() string {
 	if s.Kind.Category == filetype.Text {
 		return s.Kind.MediaType + "; charset=" + s.Charset.Name
@@ -32,8 +33,8 @@ func (s SniffResult) MediaType() string {
 	return s.Kind.MediaType
 }
 
-// Sniff looks at the first bytes of a file, wherever it is read. It is not for lists: the
-// bytes may have to come from another house.
+// Sniff inspects the first bytes of a file, independently of the current read offset. It must not
+// be used for directory listings, because the bytes may have to be fetched from another house.
 func (f *File) Sniff() (s SniffResult, err error) {
 	head, err := f.readRange(0, maxTextPreviewBytes+1)
 	if err != nil {
@@ -56,13 +57,14 @@ func (f *File) Sniff() (s SniffResult, err error) {
 	return s, nil
 }
 
-// DetectKind is that of Look, which for a text has much more to do.
+// DetectKind returns the same file type as [File.Sniff] but skips the additional work that Sniff
+// does for text files.
 func (f *File) DetectKind() (filetype.Type, error) {
 	head, err := f.readRange(0, maxTextPreviewBytes+1)
 	return filetype.Detect(f.info.Name, head), err
 }
 
-// readRange returns up to n bytes from at on.
+// readRange returns up to n bytes, starting at the offset at.
 func (f *File) readRange(at int64, n int) ([]byte, error) {
 	b := make([]byte, min(int64(n), max(f.info.Size-at, 0)))
 	n, err := f.ReadAt(b, at)
@@ -81,8 +83,8 @@ func isASCII(b []byte) bool {
 	return true
 }
 
-// ContentType returns the media type that a name's ending stands for: a listing must not
-// fetch bytes to look into them.
+// ContentType returns the media type that corresponds to the extension of name. It exists because a
+// directory listing must not fetch file content to detect types.
 func ContentType(name string) string {
 	k, _ := filetype.FromName(path.Base(name))
 	return k.MediaType

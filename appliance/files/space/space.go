@@ -1,5 +1,10 @@
-// Package space is the one view of files that every door shares: list, open, put,
-// move, remove, history, locks. A door only translates to it.
+// Package space is the file API that all frontends share. It lists, opens, writes, moves and
+// deletes files, and provides version history and locks. A frontend only translates its protocol to
+// this API.
+//
+// A space is a tree of files, such as the files of one user, an album, or a site. Its catalog is
+// the index of its names and versions. A digest is a short value that changes whenever anything
+// below a directory changes.
 package space
 
 import (
@@ -13,95 +18,104 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// NameReader reads what is where. Paths are those of Clean without the first slash: the root is "".
+// NameReader reads the names and metadata of a space. Paths have the form that Clean returns,
+// without the leading slash, so the root is "".
 type NameReader interface {
-	// Stat returns what has the path, catalog.ErrNotFound when nothing has.
+	// Stat returns the entry at path, or [catalog.ErrNotFound] if there is none.
 	Stat(ctx context.Context, path string) (catalog.Entry, error)
-	// List returns up to limit entries of a directory in the order of their names, beginning behind from.
-	// Their contents have a size only.
+	// List returns up to limit entries of a directory in name order, starting after the name from.
+	// The Content field of each entry holds only the size.
 	List(ctx context.Context, path, from string, limit int) ([]catalog.Entry, error)
-	// LookupName returns what has a name in a directory, or one that counts as the same; nil when nothing has.
+	// LookupName returns the entry of a directory that has the given name or an equivalent one,
+	// such as a name that differs only in case. It returns nil if there is none.
 	LookupName(ctx context.Context, dir, name string) (*catalog.Entry, error)
-	// Rules tells by which rules the space is kept.
+	// Rules returns the format level of the space's catalog and the progress of its conversion.
 	Rules(ctx context.Context) (catalog.FormatState, error)
-	// Search returns up to limit entries whose names have all words of the text, in any order
-	// and whatever the accents; more says that there may be others.
+	// Search returns up to limit entries whose names contain all words of text, ignoring word order
+	// and accents. more reports that there may be further matches.
 	Search(ctx context.Context, text string, limit int) (found []catalog.SearchResult, more bool, err error)
 	// Locks returns the locks of the space.
 	Locks(ctx context.Context) ([]catalog.Lock, error)
 }
 
-// HistoryReader reads what was before.
+// HistoryReader reads the old versions and the trash of a space.
 type HistoryReader interface {
-	// Versions returns the kept versions of a file, the newest first.
+	// Versions returns the retained versions of a file, newest first.
 	Versions(ctx context.Context, path string) ([]catalog.Version, error)
-	// ListTrash returns up to limit things that were removed and can come back.
+	// ListTrash returns up to limit deleted items that can be restored.
 	ListTrash(ctx context.Context, from string, limit int) ([]catalog.TrashEntry, error)
 }
 
-// Finder reads across directories.
+// Finder runs queries that span directories.
 type Finder interface {
-	// Find returns up to limit entries below a directory, the newest first; more says that there may be others.
+	// Find returns up to limit matching entries below a directory, newest first. more reports that
+	// there may be further matches.
 	Find(ctx context.Context, path string, q catalog.Query, limit int) (found []catalog.SearchResult, more bool, err error)
-	// Locate returns the entry whose node begins with some bytes, catalog.ErrNotFound when none does.
+	// Locate returns the entry whose node ID begins with prefix, or [catalog.ErrNotFound] if there
+	// is none.
 	Locate(ctx context.Context, prefix []byte) (catalog.SearchResult, error)
-	// Size returns the bytes of a file, or of all files below a directory.
+	// Size returns the size in bytes of a file, or of all files below a directory.
 	Size(ctx context.Context, path string) (int64, error)
 }
 
-// Store is a space as this box has it: its own replica, or one elsewhere.
+// Store is the storage of a space as this box accesses it: either a local replica or a replica on
+// another box.
 type Store interface {
 	NameReader
 	Finder
 	HistoryReader
-	// Upload stores the bytes of r durably, here or else in other houses, in bounded memory.
+	// Upload stores the bytes of r durably, on this box or otherwise in other houses. It uses a
+	// bounded amount of memory.
 	Upload(ctx context.Context, r io.Reader) (manifest.Content, error)
-	// Open reads a content, from here or from where its bytes are.
+	// Open returns a reader for content, which fetches the bytes from other boxes if necessary.
 	Open(ctx context.Context, c manifest.Content) *manifest.Reader
-	// StartsLocally reports whether the first bytes of a content are at this box.
+	// StartsLocally reports whether the first bytes of the content are on this box.
 	StartsLocally(c manifest.Content) bool
-	// Write carries an operation out and answers when it is kept in insist houses,
-	// or in as many as are in reach when insist is 0: then kept says in how many.
+	// Write applies an operation and returns once it is durable in minCopies houses. If minCopies
+	// is 0, it waits for as many houses as are reachable. copies is the number of houses that have
+	// the write.
 	Write(ctx context.Context, author ident.AccountID, op catalog.Op, minCopies int) (outcome catalog.Outcome, copies int, err error)
-	// Changed returns a channel that is closed at the next change of the space.
+	// Changed returns a channel that is closed at the next change to the space.
 	Changed() <-chan struct{}
 }
 
-// Usage is the room of a space, in bytes.
+// Usage is the storage usage of a space in bytes.
 type Usage struct {
-	// Used is what the files have, Available what may be added.
+	// Used is the size of the files, and Available is how much more may be added.
 	Used, Available int64
-	// Known is false when nobody has counted.
+	// Known is false if the usage has not been measured.
 	Known bool
 }
 
-// Config is what a view needs.
+// Config holds the settings of an FS.
 type Config struct {
-	// Store is the space. Required.
+	// Store is the storage of the space. It is required.
 	Store Store
-	// Account is who looks and writes. Required.
+	// Account is the user who reads and writes. It is required.
 	Account ident.AccountID
-	// ReadOnly refuses every write with ErrReadOnly.
+	// ReadOnly makes every write fail with ErrReadOnly.
 	ReadOnly bool
-	// OwnFilesOnly says that the Store lets the account change only what it wrote itself.
+	// OwnFilesOnly indicates that the Store lets the account modify only the files that it wrote
+	// itself.
 	OwnFilesOnly bool
-	// CheckFreeSpace returns ErrFull when so many bytes cannot find room; nil means that it shows when they come.
+	// CheckFreeSpace returns ErrFull if size bytes cannot be stored. If it is nil, a lack of free
+	// space is detected only during the upload.
 	CheckFreeSpace func(ctx context.Context, size int64) error
-	// Usage counts; nil means that it is not known.
+	// Usage measures the storage usage. If it is nil, the usage is unknown.
 	Usage func(ctx context.Context) (Usage, error)
-	// RootTime is the date of the top folder.
+	// RootTime is the timestamp of the root folder.
 	RootTime time.Time
-	// Now is the clock; nil means time.Now.
+	// Now returns the current time. Nil means time.Now.
 	Now func() time.Time
 }
 
-// FS is one account's view of one space. It may be used from many goroutines.
+// FS is one account's view of one space. It is safe for concurrent use.
 type FS struct {
 	cfg        Config
-	fetchSlots chan struct{} // one for each content that is being fetched
+	fetchSlots chan struct{} // one slot for each content that is being fetched
 }
 
-// New returns the account's view.
+// New returns the view that cfg describes.
 func New(cfg Config) *FS {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
@@ -111,31 +125,31 @@ func New(cfg Config) *FS {
 
 // Info describes a file or directory.
 type Info struct {
-	// Path is clean, Name its last name, empty for the root. In an Answer the Path
-	// is empty when the place is not known.
+	// Path is a clean path, and Name is its last element, which is empty for the root. In a
+	// WriteResult, Path is empty if the location is unknown.
 	Path, Name string
-	// NodeID stays the same when the path changes.
+	// NodeID identifies the entry and stays the same when the path changes.
 	NodeID catalog.NodeID
-	// Version names the content of a file.
+	// Version identifies the content of a file.
 	Version catalog.WriteID
-	// Digest is that of a directory: it changes with anything below.
+	// Digest is set for a directory. It changes whenever anything below the directory changes.
 	Digest catalog.Digest
-	// IsDir tells a directory; it has no Size.
+	// IsDir reports whether the entry is a directory. A directory has no Size.
 	IsDir bool
-	// Size is in bytes.
+	// Size is the file size in bytes.
 	Size int64
-	// ModTime is when the content was made, as the author's program says.
+	// ModTime is the modification time of the content, as reported by the author's client.
 	ModTime time.Time
-	// Created is when the file or directory came here.
+	// Created is when the file or directory was added to the space.
 	Created time.Time
-	// Author is who wrote this version.
+	// Author is the user who wrote this version.
 	Author ident.AccountID
-	// Props are the dead properties, by names of the doors.
+	// Props holds the WebDAV dead properties, under the names that the frontends give them.
 	Props map[string][]byte
 }
 
-// ETag returns the version of a file or the digest of a directory, with the quotes of HTTP;
-// empty where it is not known.
+// ETag returns the version of a file or the digest of a directory as a quoted HTTP entity tag. It
+// returns "" if that is unknown.
 func (i Info) ETag() string {
 	if i.Digest != (catalog.Digest{}) {
 		return `"` + i.Digest.String() + `"`
@@ -159,7 +173,7 @@ func timeFromMillis(ms int64) time.Time {
 	return time.UnixMilli(ms)
 }
 
-// Usage returns the room of the space.
+// Usage returns the storage usage of the space.
 func (f *FS) Usage(ctx context.Context) (Usage, error) {
 	if f.cfg.Usage == nil {
 		return Usage{}, nil
@@ -167,16 +181,16 @@ func (f *FS) Usage(ctx context.Context) (Usage, error) {
 	return f.cfg.Usage(ctx)
 }
 
-// RootTime returns the date of the top folder.
+// RootTime returns the timestamp of the root folder.
 func (f *FS) RootTime() time.Time { return f.cfg.RootTime }
 
-// Account returns whose view it is.
+// Account returns the account that the view belongs to.
 func (f *FS) Account() ident.AccountID { return f.cfg.Account }
 
-// Changed returns a channel that is closed at the next change of the space.
+// Changed returns a channel that is closed at the next change to the space.
 func (f *FS) Changed() <-chan struct{} { return f.cfg.Store.Changed() }
 
-// Stat returns what has the path, ErrNotFound when nothing has.
+// Stat describes the entry at p. It returns [ErrNotFound] if there is none.
 func (f *FS) Stat(ctx context.Context, p string) (Info, error) {
 	p, err := Clean(p)
 	if err != nil {
@@ -198,7 +212,7 @@ func (f *FS) stat(ctx context.Context, p string) (catalog.Entry, error) {
 	return e, mapStoreError(err)
 }
 
-// List returns everything in a directory, in the order of the names whatever their case.
+// List returns all entries of a directory, sorted by name without regard to case.
 func (f *FS) List(ctx context.Context, p string) ([]Info, error) {
 	p, err := Clean(p)
 	if err != nil {
@@ -215,10 +229,10 @@ func (f *FS) List(ctx context.Context, p string) ([]Info, error) {
 	return all, nil
 }
 
-// listPageSize is how many entries are read at once.
+// listPageSize is the number of entries that are read per call to the Store.
 const listPageSize = 1000
 
-// forEachEntry calls fn with every entry of a directory.
+// forEachEntry calls fn for every entry of a directory.
 func (f *FS) forEachEntry(ctx context.Context, p string, fn func(catalog.Entry) error) error {
 	all, err := f.readAllEntries(ctx, p)
 	if err != nil {
@@ -232,8 +246,9 @@ func (f *FS) forEachEntry(ctx context.Context, p string, fn func(catalog.Entry) 
 	return nil
 }
 
-// readAllEntries reads a directory page by page, and again if names were converted meanwhile: a program
-// would take one that passed from a later page to an earlier one for removed.
+// readAllEntries reads a directory page by page. It starts over if a format conversion reorders
+// names in the meantime. Otherwise a name could move from a later page to an earlier one, and a
+// sync client would treat it as deleted.
 func (f *FS) readAllEntries(ctx context.Context, p string) (all []catalog.Entry, err error) {
 	rules, err := f.cfg.Store.Rules(ctx)
 	for from := ""; err == nil; err = ctx.Err() {
@@ -261,8 +276,8 @@ func (f *FS) readAllEntries(ctx context.Context, p string) (all []catalog.Entry,
 	return nil, err
 }
 
-// Search returns up to limit files and directories whose names have all words of the text;
-// more says that there may be others.
+// Search returns up to limit files and directories whose names contain all words of text. more
+// reports that there may be further matches.
 func (f *FS) Search(ctx context.Context, text string, limit int) (list []Info, more bool, err error) {
 	found, more, err := f.cfg.Store.Search(ctx, text, limit)
 	if err != nil {
@@ -275,7 +290,7 @@ func (f *FS) Search(ctx context.Context, text string, limit int) (list []Info, m
 	return infos, more, nil
 }
 
-// File is one open version of a file. Its bytes do not change while it is open.
+// File is an open version of a file. Its content does not change while it is open.
 type File struct {
 	*manifest.Reader
 	info    Info
@@ -284,26 +299,26 @@ type File struct {
 
 var _ io.ReadSeekCloser = (*File)(nil)
 
-// IsLocal reports whether its first bytes are at this box: to look at them costs little.
+// IsLocal reports whether the first bytes of the file are on this box, in which case they are cheap
+// to read.
 func (f *File) IsLocal() bool { return f.isLocal() }
 
-// Info describes the version that is open.
+// Info describes the open version.
 func (f *File) Info() Info { return f.info }
 
-// Read reads on; ErrContentUnavailable when the bytes are at no box in reach.
+// Read implements io.Reader. It returns [ErrContentUnavailable] if no reachable box has the bytes.
 func (f *File) Read(b []byte) (int, error) {
 	n, err := f.Reader.Read(b)
 	return n, mapStoreError(err)
 }
 
-// ReadAt reads at an offset, as Read.
+// ReadAt implements io.ReaderAt. It returns the same errors as Read.
 func (f *File) ReadAt(b []byte, off int64) (int, error) {
 	n, err := f.Reader.ReadAt(b, off)
 	return n, mapStoreError(err)
 }
 
-// Open opens the newest version of a file. Bytes are fetched as they are read, as
-// long as ctx lasts.
+// Open opens the current version of a file. The content is fetched on demand until ctx is done.
 func (f *FS) Open(ctx context.Context, p string) (*File, error) {
 	p, err := Clean(p)
 	if err != nil {
@@ -319,7 +334,8 @@ func (f *FS) Open(ctx context.Context, p string) (*File, error) {
 	return f.newFile(ctx, e.Content, infoFromEntry(p, e)), nil
 }
 
-// OpenVersion opens a kept version of a file, ErrNotFound when it is not kept any more.
+// OpenVersion opens a retained version of a file. It returns [ErrNotFound] if that version is not
+// retained any more.
 func (f *FS) OpenVersion(ctx context.Context, p string, version catalog.WriteID) (*File, error) {
 	p, err := Clean(p)
 	if err != nil {

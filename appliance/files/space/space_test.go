@@ -21,7 +21,7 @@ import (
 
 const anna, ben = ident.AccountID("00000000000000aa"), ident.AccountID("00000000000000bb")
 
-// A tester is one account's view, and the test that looks through it.
+// testFS is one account's view of a space, with helpers that fail the test on errors.
 type testFS struct {
 	*space.FS
 	t     *testing.T
@@ -74,7 +74,7 @@ func (x *testFS) readAndClose(f *space.File) string {
 	return string(b)
 }
 
-// listTree lists all paths; directories end with a slash.
+// listTree returns all paths below dir. Directories end with a slash.
 func (x *testFS) listTree(dir string) []string {
 	x.t.Helper()
 	infos, err := x.List(x.t.Context(), dir)
@@ -235,7 +235,7 @@ func TestPut_ETagPreconditions(t *testing.T) {
 	}
 	_, err = put("three", []string{`"other"`, two.Info.ETag()}, nil)
 	assertErrorIs(t, "one of two", err, nil)
-	// A version that this box has not heard of yet is judged where the write is applied.
+	// A version that this box has not seen yet is checked where the write is applied.
 	_, err = put("x", []string{`"12D3KooWelsewhere.1.7"`}, nil)
 	assertErrorIs(t, "a version from elsewhere", err, space.ErrPrecondition)
 	if n := x.store.UploadCount() - uploads; n != 2 {
@@ -248,7 +248,7 @@ func TestPut_ETagPreconditions(t *testing.T) {
 	}
 }
 
-// hookReader lets something happen while the bytes arrive.
+// hookReader calls a function on its first read, to simulate an event during an upload.
 type hookReader struct {
 	r           io.Reader
 	onFirstRead func()

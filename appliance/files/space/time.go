@@ -11,17 +11,20 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// The catalog has a time for each content, in milliseconds from 1970 on, and none that
-// can be changed for a directory. Other times stand in a property, together with the
-// catalog's own time: it counts only as long as that is the same, so that a program
-// which gives the file another time need not know of it.
-const modTimeProp = "redhen:modified" // → "CATALOG OWN", both in milliseconds
+// modTimeProp is the property that stores a modification time that the catalog cannot represent.
+// The catalog has one time for each file content, in milliseconds since 1970, and cannot change the
+// time of a directory.
+//
+// The property also contains the catalog's own time and is valid only while that time is unchanged.
+// A client that gives the file a new time therefore does not need to know about the property.
+const modTimeProp = "redhen:modified" // value: "CATALOG OWN", both in milliseconds
 
-// CreationTimeProp is the property that has the time at which a program says a file was made, in
-// milliseconds from 1970 on.
+// CreationTimeProp is the property that holds the creation time of a file as reported by a client,
+// in milliseconds since 1970.
 const CreationTimeProp = "redhen:made"
 
-// ClientCreationTime returns when a file was made, as its program said or as it came here.
+// ClientCreationTime returns the creation time that the client reported for the file. If there is
+// none, it returns the time at which the file was added to the space.
 func (i Info) ClientCreationTime() time.Time {
 	if value, ok := i.Props[CreationTimeProp]; ok {
 		if ms, err := strconv.ParseInt(string(value), 10, 64); err == nil {
@@ -31,7 +34,8 @@ func (i Info) ClientCreationTime() time.Time {
 	return i.Created
 }
 
-// timeProps returns the properties for those times of a Put that the catalog has no place for.
+// timeProps returns the properties that hold those times of a Put that the catalog cannot
+// represent.
 func (o PutOptions) timeProps(stored int64) map[string][]byte {
 	props := map[string][]byte{}
 	if isBeforeEpoch(o.ModTime) {
@@ -43,16 +47,16 @@ func (o PutOptions) timeProps(stored int64) map[string][]byte {
 	return props
 }
 
-// The years that every program can write down.
+// The range of times that every client can represent.
 var (
 	minFileTime = time.Date(1, 1, 2, 0, 0, 0, 0, time.UTC)
 	maxFileTime = time.Date(9999, 12, 31, 0, 0, 0, 0, time.UTC)
 )
 
-// IsValidFileTime reports whether a file can have the time.
+// IsValidFileTime reports whether t can be stored as the time of a file.
 func IsValidFileTime(t time.Time) bool { return t.After(minFileTime) && t.Before(maxFileTime) }
 
-// clientModTime returns the time of an entry as its author's program said it.
+// clientModTime returns the modification time of an entry as the author's client reported it.
 func clientModTime(e catalog.Entry) time.Time {
 	stored, own, ok := strings.Cut(string(e.Props[modTimeProp]), " ")
 	if ok && stored == strconv.FormatInt(e.ModTime, 10) {
@@ -63,7 +67,8 @@ func clientModTime(e catalog.Entry) time.Time {
 	return timeFromMillis(e.ModTime)
 }
 
-// withModTimeProp returns the properties with a time for an entry that has another in the catalog.
+// withModTimeProp returns a copy of props that records t as the modification time of an entry whose
+// time in the catalog is stored.
 func withModTimeProp(props map[string][]byte, stored int64, t time.Time) map[string][]byte {
 	all := map[string][]byte{modTimeProp: []byte(strconv.FormatInt(stored, 10) + " " + strconv.FormatInt(t.UnixMilli(), 10))}
 	for name, value := range props {
@@ -74,17 +79,18 @@ func withModTimeProp(props map[string][]byte, stored int64, t time.Time) map[str
 	return all
 }
 
-// isBeforeEpoch reports whether the catalog has no such time.
+// isBeforeEpoch reports whether t is too early for the catalog to represent.
 func isBeforeEpoch(t time.Time) bool { return !t.IsZero() && t.UnixMilli() < 1 }
 
-// SetProps changes the dead properties of a file or directory that it names; a nil value removes one.
-// The others stay, also those that another house sets at the same time.
+// SetProps changes the named dead properties of a file or directory. A nil value removes a
+// property. All other properties are preserved, including those that another house sets
+// concurrently.
 func (f *FS) SetProps(ctx context.Context, p string, props map[string][]byte, opt WriteOptions) (WriteResult, error) {
 	return f.SetPropsAndModTime(ctx, p, props, time.Time{}, opt)
 }
 
-// SetPropsAndModTime is SetProps that gives the file or directory its own time, too, unless that is
-// zero. The content stays the version that it is.
+// SetPropsAndModTime is like [FS.SetProps] but also sets the modification time, unless modified is
+// zero. The content keeps its version.
 func (f *FS) SetPropsAndModTime(ctx context.Context, p string, named map[string][]byte, modified time.Time, opt WriteOptions) (WriteResult, error) {
 	s, err := f.resolveExistingOrRoot(ctx, p)
 	if err != nil {
@@ -98,16 +104,16 @@ func (f *FS) SetPropsAndModTime(ctx context.Context, p string, named map[string]
 	case s.entry.IsDir || isBeforeEpoch(modified):
 		op.Props, op.ChangedProps = withModTimeProp(props, s.entry.ModTime, modified), append(op.ChangedProps, modTimeProp)
 	default:
-		e, err := f.stat(ctx, s.path) // with its content
+		e, err := f.stat(ctx, s.path) // stat also returns the content
 		if err != nil {
 			return WriteResult{}, err
 		}
-		// The same bytes again: no new version, but the time is another.
+		// Writing the same content again changes the time without creating a new version.
 		op.Kind, op.Content, op.ModTime, op.If.Match = catalog.Put, &e.Content, modified.UnixMilli(), &e.Version
 		op.Node, op.BaseWrite = e.Node, e.Version
 		op.Props, op.ChangedProps = withModTimeProp(props, op.ModTime, modified), append(op.ChangedProps, modTimeProp)
 	}
-	if len(op.ChangedProps) == 0 { // none named would be all
+	if len(op.ChangedProps) == 0 { // an empty list would mean all properties
 		op.ChangedProps = []string{modTimeProp}
 	}
 	if !catalog.PropsWithinLimits(op.Props) || !catalog.PropsWithinLimits(named) {
@@ -116,7 +122,8 @@ func (f *FS) SetPropsAndModTime(ctx context.Context, p string, named map[string]
 	return f.write(ctx, s, op, opt.MinCopies)
 }
 
-// mergeProps returns the properties with others set, or removed where those are nil.
+// mergeProps returns a copy of props with the values in updates applied. A nil value removes a
+// property.
 func mergeProps(props, updates map[string][]byte) map[string][]byte {
 	all := map[string][]byte{}
 	maps.Copy(all, props)

@@ -14,82 +14,91 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// WriteOptions are what every write may ask for.
+// WriteOptions holds the options that apply to every write.
 type WriteOptions struct {
-	// MinCopies is the number of houses that must have it before it counts; else
-	// ErrTooFewHouses, and nothing is done. 0 takes what is in reach.
+	// MinCopies is the number of houses that must store the write before it is acknowledged. If
+	// fewer are reachable, the write fails with ErrTooFewHouses and has no effect. Zero accepts as
+	// many houses as are reachable.
 	MinCopies int
-	// IfMatch are ETags of which the file must have one, "*" means any; else
-	// ErrPrecondition. Judged when the write is applied, not by what this box knows.
+	// IfMatch lists ETags, one of which the file must have. "*" matches any ETag. Otherwise the
+	// write fails with ErrPrecondition. The condition is evaluated when the write is applied, not
+	// against this box's local state.
 	IfMatch []string
 }
 
-// PutOptions are the wishes of a Put.
+// PutOptions holds the options of [FS.Put].
 type PutOptions struct {
 	WriteOptions
-	// RejectNameCollision refuses a file whose name counts as the same as one that is taken here
-	// (ErrNameCollision); else it is kept beside that, under another name.
+	// RejectNameCollision rejects the file with ErrNameCollision if this box knows an entry with an
+	// equivalent name. Without it, the file is stored as a conflict copy under another name.
 	RejectNameCollision bool
-	// IfNoneMatch are ETags that the file must not have; "*" means that nothing
-	// may have the name yet.
+	// IfNoneMatch lists ETags that the file must not have. "*" means that the name must not exist
+	// yet.
 	IfNoneMatch []string
-	// ModTime is the file's own time; zero means now.
+	// ModTime is the modification time of the file. Zero means the current time.
 	ModTime time.Time
-	// CreationTime is when the file was first made, as its program says; zero means that it does not say.
+	// CreationTime is the original creation time of the file as reported by the client. Zero means
+	// that the client did not report one.
 	CreationTime time.Time
-	// Size is the announced length; a shorter body is ErrUploadTruncated. Zero or less: not announced.
+	// Size is the declared length of the body. A shorter body fails with ErrUploadTruncated. Zero
+	// or less means that no length was declared.
 	Size int64
-	// Props replace the dead properties; none keep them.
+	// Props replaces the dead properties. If it is empty, the existing properties are kept.
 	Props map[string][]byte
-	// LastWriterWins makes it a record: of two changes that did not see each other the later counts,
-	// and the other is an older version. At level 1 it is a file like any other.
+	// LastWriterWins marks the file as a record. Of two concurrent changes to a record, the later
+	// one wins and the other becomes an older version. At format level 1, a record behaves like any
+	// other file.
 	LastWriterWins bool
 }
 
-// MoveOptions are the wishes of a Move.
+// MoveOptions holds the options of [FS.Move].
 type MoveOptions struct {
 	WriteOptions
-	// Overwrite removes what has the new name; else ErrExists.
+	// Overwrite deletes an existing entry at the destination. Without it, such an entry causes
+	// ErrExists.
 	Overwrite bool
 }
 
-// CopyOptions are the wishes of a Copy.
+// CopyOptions holds the options of [FS.Copy].
 type CopyOptions struct {
 	WriteOptions
-	// Overwrite replaces what has the new name; else ErrExists.
+	// Overwrite replaces an existing entry at the destination. Without it, such an entry causes
+	// ErrExists.
 	Overwrite bool
-	// Shallow copies a directory without what is in it.
+	// Shallow copies a directory without its contents.
 	Shallow bool
 
-	srcFS *FS // nil within one space
+	srcFS *FS // the source space; nil for a copy within one space
 }
 
-// WriteResult tells what became of a write.
+// WriteResult describes the outcome of a write.
 type WriteResult struct {
-	// Info describes what was written, where it now is.
+	// Info describes the written entry at its current location.
 	Info Info
-	// Copies is the number of houses that have it on disk; 1 means that it is on its way to others.
+	// Copies is the number of houses that have the write on disk. A value of 1 means that
+	// replication to other houses is still pending.
 	Copies int
-	// IsConflictCopy is true when it was kept beside what was meant, because someone else
-	// changed that in the meantime: Info.Name is the name it was given.
+	// IsConflictCopy reports that the write was stored as a conflict copy because another user
+	// changed the target concurrently. Info.Name is the name that the copy was given.
 	IsConflictCopy bool
-	// Created is true when nothing had the path before.
+	// Created reports that the path did not exist before.
 	Created bool
-	// RequestedPath is the path that Arrive was asked for, when something else has it.
+	// RequestedPath is the path that was passed to AddUnique. It is set only if another entry has
+	// that path.
 	RequestedPath string
-	// AlreadyExisted is true when Arrive found the same bytes there and wrote nothing.
+	// AlreadyExisted reports that AddUnique found a file with the same content and wrote nothing.
 	AlreadyExisted bool
 }
 
-// A slot is a place in the tree, and what stands there.
+// resolvedPath is a position in the tree together with the entry that occupies it.
 type resolvedPath struct {
 	path, name string
-	parent     catalog.Entry  // the directory
-	entry      *catalog.Entry // nil: nothing is there
-	colliding  *catalog.Entry // what has another name that counts as the same, nil if nothing has
+	parent     catalog.Entry  // the parent directory
+	entry      *catalog.Entry // nil if the path does not exist
+	colliding  *catalog.Entry // an entry with a different but equivalent name; nil if none
 }
 
-// resolvePath finds the place of a path; the directory must exist.
+// resolvePath resolves a path for a write. The parent directory must exist.
 func (f *FS) resolvePath(ctx context.Context, p string) (s resolvedPath, err error) {
 	if f.cfg.ReadOnly {
 		return s, ErrReadOnly
@@ -118,7 +127,8 @@ func (f *FS) resolvePath(ctx context.Context, p string) (s resolvedPath, err err
 	return s, err
 }
 
-// lookupName returns what has a name in a directory, or else what has one that counts as the same.
+// lookupName returns the entry of a directory that has exactly the given name. If there is none, it
+// returns as colliding an entry that has an equivalent name.
 func (f *FS) lookupName(ctx context.Context, dir, name string) (exact, colliding *catalog.Entry, err error) {
 	e, err := f.cfg.Store.LookupName(ctx, dir[1:], name)
 	if e != nil && e.Name == name {
@@ -127,8 +137,9 @@ func (f *FS) lookupName(ctx context.Context, dir, name string) (exact, colliding
 	return nil, e, mapStoreError(err)
 }
 
-// missingParentError says why a directory does not exist: because one on the way has another name
-// that counts as the same, or ErrNoParent.
+// missingParentError returns the reason why a directory does not exist. That is a
+// [NameCollisionError] if one of its path elements exists under a different but equivalent name,
+// and [ErrNoParent] otherwise.
 func (f *FS) missingParentError(ctx context.Context, dir string) error {
 	at := "/"
 	for name := range strings.SplitSeq(dir[1:], "/") {
@@ -144,7 +155,7 @@ func (f *FS) missingParentError(ctx context.Context, dir string) error {
 	return ErrNoParent
 }
 
-// checkNoCollision refuses a place whose name is taken by another that counts as the same.
+// checkNoCollision returns an error if an entry with a different but equivalent name exists.
 func (s resolvedPath) checkNoCollision() error {
 	if s.colliding != nil {
 		return &NameCollisionError{s.name, s.colliding.Name}
@@ -152,7 +163,7 @@ func (s resolvedPath) checkNoCollision() error {
 	return nil
 }
 
-// resolveExisting finds the place of a path where something stands.
+// resolveExisting is like resolvePath but requires the entry to exist.
 func (f *FS) resolveExisting(ctx context.Context, p string) (resolvedPath, error) {
 	s, err := f.resolvePath(ctx, p)
 	if errors.Is(err, ErrNoParent) || errors.Is(err, ErrNameCollision) {
@@ -164,7 +175,7 @@ func (f *FS) resolveExisting(ctx context.Context, p string) (resolvedPath, error
 	return s, err
 }
 
-// resolveExistingOrRoot is existing, for what can also be done to the root.
+// resolveExistingOrRoot is like resolveExisting for operations that also apply to the root.
 func (f *FS) resolveExistingOrRoot(ctx context.Context, p string) (resolvedPath, error) {
 	if p, err := Clean(p); err != nil || p != "/" {
 		return f.resolveExisting(ctx, p)
@@ -176,9 +187,11 @@ func (f *FS) resolveExistingOrRoot(ctx context.Context, p string) (resolvedPath,
 	return resolvedPath{path: "/", entry: &e}, err
 }
 
-// Put stores what r gives as the new content of a file, which need not exist, in
-// a directory, which must. The version that the path has when Put begins is the one
-// the author is taken to have seen: if someone else writes while the bytes arrive, both are kept.
+// Put stores the bytes of r as the new content of a file. The file need not exist, but its parent
+// directory must.
+//
+// Put assumes that the author has seen the version that the path has when the call begins. If
+// another user writes the file during the upload, both versions are kept.
 func (f *FS) Put(ctx context.Context, p string, r io.Reader, opt PutOptions) (WriteResult, error) {
 	return f.put(ctx, p, opt, func() (manifest.Content, error) {
 		if err := f.CheckFreeSpace(ctx, max(opt.Size, SizeHint(r))); err != nil {
@@ -188,12 +201,13 @@ func (f *FS) Put(ctx context.Context, p string, r io.Reader, opt PutOptions) (Wr
 	})
 }
 
-// PutStaged is Put for bytes that Keep has stored.
+// PutStaged is like [FS.Put] for content that [FS.Stage] has stored.
 func (f *FS) PutStaged(ctx context.Context, p string, c manifest.Content, opt PutOptions) (WriteResult, error) {
 	return f.put(ctx, p, opt, func() (manifest.Content, error) { return c, nil })
 }
 
-// put asks for the content when nothing that is known here speaks against it.
+// put implements Put and PutStaged. It calls content only after all checks against the local state
+// have passed.
 func (f *FS) put(ctx context.Context, p string, opt PutOptions, content func() (manifest.Content, error)) (WriteResult, error) {
 	s, err := f.resolvePath(ctx, p)
 	if err != nil {
@@ -229,15 +243,16 @@ func (f *FS) put(ctx context.Context, p string, opt PutOptions, content func() (
 	return f.write(ctx, s, op, opt.MinCopies)
 }
 
-// catalogMillis returns the time in milliseconds, now for a zero one.
+// catalogMillis returns t in Unix milliseconds. It uses the current time if t is zero.
 func (f *FS) catalogMillis(t time.Time) int64 {
 	if t.IsZero() {
 		t = f.cfg.Now()
 	}
-	return max(t.UnixMilli(), 1) // the catalog has no time before 1970
+	return max(t.UnixMilli(), 1) // the catalog cannot store times before 1970
 }
 
-// setPreconditions turns the preconditions of a put into the one that the catalog judges.
+// setPreconditions converts the preconditions of a put to the single condition that the catalog
+// evaluates.
 func (f *FS) setPreconditions(ctx context.Context, s resolvedPath, opt PutOptions, op *catalog.Op) error {
 	var tag string
 	if s.entry != nil {
@@ -263,9 +278,10 @@ func (f *FS) setPreconditions(ctx context.Context, s resolvedPath, opt PutOption
 	return nil
 }
 
-// chooseIfMatchVersion chooses the version that the catalog is to compare: the newest here if it
-// is asked for; else one that this box has not heard of yet. One that it knows to be
-// old is refused before any byte is sent.
+// chooseIfMatchVersion chooses the version that the catalog must compare against. It prefers the
+// current local version if that is among the requested ETags, and otherwise picks a requested
+// version that this box has not seen yet. A version that is known to be outdated is rejected before
+// any content is uploaded.
 func (f *FS) chooseIfMatchVersion(ctx context.Context, s resolvedPath, tag string, requested []string) (catalog.WriteID, error) {
 	if slices.Contains(requested, "*") || slices.Contains(requested, tag) {
 		return s.entry.Version, nil
@@ -284,7 +300,7 @@ func (f *FS) chooseIfMatchVersion(ctx context.Context, s resolvedPath, tag strin
 	return catalog.WriteID{}, ErrPrecondition
 }
 
-// upload stores the bytes, and tells a body that broke off from a disk that is full.
+// upload stores the bytes of r. Its error distinguishes a truncated body from a full disk.
 func (f *FS) upload(ctx context.Context, r io.Reader, size int64) (manifest.Content, error) {
 	body := &errorRecordingReader{r: r}
 	c, err := f.cfg.Store.Upload(ctx, WithSizeHint(body, max(size, SizeHint(r))))
@@ -299,13 +315,13 @@ func (f *FS) upload(ctx context.Context, r io.Reader, size int64) (manifest.Cont
 	return c, nil
 }
 
-// A errorRecordingReader remembers the error that ended it.
+// errorRecordingReader records the error, other than io.EOF, that its underlying reader returned.
 type errorRecordingReader struct {
 	r   io.Reader
 	err error
 }
 
-// Read reads and remembers.
+// Read reads from the underlying reader and records any error.
 func (w *errorRecordingReader) Read(b []byte) (int, error) {
 	n, err := w.r.Read(b)
 	if err != nil && err != io.EOF {
@@ -314,7 +330,7 @@ func (w *errorRecordingReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Mkdir makes a directory; ErrExists when something has the name.
+// Mkdir creates a directory. It returns [ErrExists] if the name is taken.
 func (f *FS) Mkdir(ctx context.Context, p string, opt WriteOptions) (WriteResult, error) {
 	s, err := f.resolvePath(ctx, p)
 	if err != nil {
@@ -334,8 +350,8 @@ func (f *FS) mkdir(ctx context.Context, s resolvedPath, props map[string][]byte,
 	return f.write(ctx, s, op, opt.MinCopies)
 }
 
-// Remove removes a file, or a directory with everything in it. It can come back
-// for 30 days (Removed, Undo).
+// Remove moves a file, or a directory with all its contents, to the trash. The item can be restored
+// for 30 days; see [FS.ListTrash] and [FS.RestoreFromTrash].
 func (f *FS) Remove(ctx context.Context, p string, opt WriteOptions) (WriteResult, error) {
 	s, err := f.resolveExisting(ctx, p)
 	if err != nil {
@@ -355,7 +371,7 @@ func (f *FS) Remove(ctx context.Context, p string, opt WriteOptions) (WriteResul
 	return f.writeAndRebindLocks(ctx, s, op, opt.MinCopies, s.path)
 }
 
-// write carries the operation out and tells what became of it.
+// write applies an operation and returns its result.
 func (f *FS) write(ctx context.Context, s resolvedPath, op catalog.Op, minCopies int) (WriteResult, error) {
 	out, copies, err := f.cfg.Store.Write(ctx, f.cfg.Account, op, minCopies)
 	if err != nil {

@@ -14,34 +14,38 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// AffectedAlbum is an album or a site that the person may see, and that shows some of the same.
+// AffectedAlbum is an album or site that the user may see and that contains copies of some of the
+// content to be purged.
 type AffectedAlbum struct {
 	Key, Title string
-	// Removable are the files there that the person may take out, Theirs the others.
+	// Removable lists the matching files that the user may remove from the album. NotRemovable
+	// lists the other matching files.
 	Removable, NotRemovable []space.Info
-	// SearchFailed says that it could not be looked through.
+	// SearchFailed reports that the album could not be searched completely.
 	SearchFailed bool
 
 	space circlestate.Space
 }
 
-// AffectedLink is a link into a space for which the person cares, by which some of the same is seen.
+// AffectedLink is a share link through which some of the content to be purged can be seen. The link
+// points into a space that the user manages.
 type AffectedLink struct {
 	Key        string
-	TargetName string // the name of the album, folder or file
+	TargetName string // name of the linked album, folder or file
 	CreatedAt  time.Time
-	// TargetsPurgedItem says that it leads to what is removed for good, and ends with it.
+	// TargetsPurgedItem reports that the link points at an item to be purged. Such a link is always
+	// revoked with the item.
 	TargetsPurgedItem bool
 
 	revokeCommand circlestate.DropLink
 }
 
-// findReferences fills in the albums and links that show some of the contents.
+// findReferences adds to q the albums and share links that expose any of the given contents.
 func (t Purger) findReferences(ctx context.Context, q *PurgePreview, contents []manifest.Fingerprint) error {
 	var searches []*referenceSearch
 	wanted, sizes := map[manifest.Fingerprint]bool{}, map[int64]bool{}
 	for _, c := range contents {
-		wanted[c], sizes[c.Size] = true, c.Size > 0 // empty files are not the same thing
+		wanted[c], sizes[c.Size] = true, c.Size > 0 // empty files do not count as copies of each other
 	}
 	err := t.Circle.ViewCircleState(func(v circlestate.View) error {
 		for _, sp := range v.SpacesOf(q.user) {
@@ -61,20 +65,21 @@ func (t Purger) findReferences(ctx context.Context, q *PurgePreview, contents []
 	return err
 }
 
-// referenceSearch goes through one space.
+// referenceSearch searches one space for copies of the content to be purged.
 type referenceSearch struct {
 	preview        *PurgePreview
 	space          circlestate.Space
 	isAlbum        bool
 	links          []circlestate.ShareLink
 	wantedContents map[manifest.Fingerprint]bool
-	wantedSizes    map[int64]bool // of the wanted: a list has no contents
+	wantedSizes    map[int64]bool // wantedSizes of the wanted contents; listings have no fingerprints
 
 	store  Store
 	fs     *space.FS
 	result AffectedAlbum
 }
 
+// run searches the whole space and adds the affected album and share links to the preview.
 func (s *referenceSearch) run(ctx context.Context, store Store) {
 	s.store, s.fs = store, space.New(space.Config{Store: store, Account: s.preview.user})
 	s.result = AffectedAlbum{Key: s.space.Name, Title: cmp.Or(s.space.Title, s.space.Name), space: s.space}
@@ -89,7 +94,8 @@ func (s *referenceSearch) run(ctx context.Context, store Store) {
 	}
 }
 
-// visit reports whether a file, or something in a folder, is wanted.
+// visit reports whether a file, or any file below a folder, has one of the wanted contents. It
+// records the matching files and the links to them.
 func (s *referenceSearch) visit(ctx context.Context, entry space.Info) (matches bool) {
 	switch {
 	case entry.IsDir:
@@ -111,6 +117,7 @@ func (s *referenceSearch) visit(ctx context.Context, entry space.Info) (matches 
 	return matches
 }
 
+// addMatch records a matching file of the album, according to whether the user may remove it.
 func (s *referenceSearch) addMatch(file space.Info) {
 	if permission := s.space.PermissionOf(s.preview.user); permission == circlestate.PermissionManage || permission == circlestate.PermissionAdd && file.Author == s.preview.user {
 		s.result.Removable = append(s.result.Removable, file)
@@ -119,6 +126,7 @@ func (s *referenceSearch) addMatch(file space.Info) {
 	}
 }
 
+// addLinksTo adds the share links that point at node to the preview.
 func (s *referenceSearch) addLinksTo(node catalog.NodeID, name string, targetsPurgedItem bool) {
 	for _, l := range s.links {
 		if l.Node == node {
@@ -130,7 +138,7 @@ func (s *referenceSearch) addLinksTo(node catalog.NodeID, name string, targetsPu
 	}
 }
 
-// purgeFromAlbum removes a person's files from an album, for good.
+// purgeFromAlbum permanently deletes the files that the user may remove from an album.
 func (t Purger) purgeFromAlbum(ctx context.Context, user ident.AccountID, a AffectedAlbum) error {
 	store, removedNodes := t.OpenStore(a.space), map[catalog.NodeID]bool{}
 	fs := space.New(space.Config{Store: store, Account: user})

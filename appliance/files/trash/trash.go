@@ -1,5 +1,6 @@
-// Package trash lets people remove for good what they have removed. It says first what that
-// frees, and which albums and links still show the same.
+// Package trash lets users permanently delete (purge) items in the trash of a space, which is a
+// tree of files. Before a purge, it reports how much storage the purge frees and which albums and
+// share links still expose the same content.
 package trash
 
 import (
@@ -16,36 +17,37 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// MinPurgeLevel is the level of formats from which on things are removed for good.
+// MinPurgeLevel is the lowest format level at which items can be purged.
 const MinPurgeLevel = 2
 
-// CircleState is the records of the circle; *raftnode.Node has them.
+// CircleState reads and changes the circle state. [raftnode.Node] implements it.
 type CircleState interface {
 	ViewCircleState(func(circlestate.View) error) error
 	ProposeCommand(context.Context, circlestate.Command) (circlestate.Outcome, error)
 }
 
-// Store is a space.
+// Store is the storage of one space.
 type Store interface {
 	space.Store
-	// EstimatePurge returns the contents that end with nodes, and how many bytes nothing else in the space has.
+	// EstimatePurge returns the contents that would be deleted with the given nodes, and the number
+	// of their bytes that nothing else in the space uses.
 	EstimatePurge(ctx context.Context, nodes []catalog.NodeID) (contents []manifest.Fingerprint, frees int64, err error)
 }
 
-// Purger is the removed files of all people. All fields are needed.
+// Purger purges items from the trash of any user. All fields are required.
 type Purger struct {
 	Circle    CircleState
 	OpenStore func(circlestate.Space) Store
 	Now       func() time.Time
 }
 
-// OutdatedBox is a box that must be updated before anything is removed for good.
+// OutdatedBox is a box that must be updated before anything can be purged.
 type OutdatedBox struct {
 	Name, House string
 	Keeper      ident.AccountID
 }
 
-// OutdatedBoxes returns those boxes.
+// OutdatedBoxes returns the boxes that must be updated before anything can be purged.
 func (t Purger) OutdatedBoxes() (list []OutdatedBox, err error) {
 	err = t.Circle.ViewCircleState(func(v circlestate.View) error {
 		for _, b := range v.BoxesBelowLevel(MinPurgeLevel) {
@@ -57,10 +59,11 @@ func (t Purger) OutdatedBoxes() (list []OutdatedBox, err error) {
 	return list, err
 }
 
-// PurgePreview is what a person is asked before something goes for good.
+// PurgePreview describes the effects of a purge. The user confirms it before anything is deleted
+// permanently.
 type PurgePreview struct {
-	Items      []catalog.TrashEntry // the latest first; at least one
-	FreedBytes int64                // bytes, unless another space has them, too
+	Items      []catalog.TrashEntry // most recently deleted first; never empty
+	FreedBytes int64                // an upper bound: another space may have the same content
 	Albums     []AffectedAlbum
 	Links      []AffectedLink
 
@@ -68,8 +71,11 @@ type PurgePreview struct {
 	space circlestate.Space
 }
 
-// Preview returns the question about one removed thing in a space for which a person cares, or about
-// all for catalog.Root. space.ErrNotFound when there is none, space.ErrBoxOutdated below Level.
+// Preview describes the purge of one item in the trash of the named space, which the user must
+// manage. If node is [catalog.Root], it describes the purge of all items.
+//
+// It returns [space.ErrNotFound] if there is no such item, and [space.ErrBoxOutdated] if the
+// circle's format level is below [MinPurgeLevel].
 func (t Purger) Preview(ctx context.Context, user ident.AccountID, name string, node catalog.NodeID) (*PurgePreview, error) {
 	q := &PurgePreview{user: user}
 	err := t.Circle.ViewCircleState(func(v circlestate.View) error {
@@ -102,7 +108,8 @@ func (t Purger) Preview(ctx context.Context, user ident.AccountID, name string, 
 	return q, t.findReferences(ctx, q, contents)
 }
 
-// ConfirmationKey tells this question from one about other things: a yes is for what the person has seen.
+// ConfirmationKey returns a value that identifies the set of items in the preview. It ensures that
+// a confirmation applies only to the items that the user has seen.
 func (q *PurgePreview) ConfirmationKey() string {
 	sum := sha256.New()
 	for _, r := range q.Items {
@@ -111,8 +118,11 @@ func (q *PurgePreview) ConfirmationKey() string {
 	return fmt.Sprintf("%.16x", sum.Sum(nil))
 }
 
-// Purge removes the things for good, takes them out of the albums whose keys are given, and ends such
-// links. The things go last: after an error the question can be asked again.
+// Purge permanently deletes the items of the preview. It also removes their copies from the albums,
+// and revokes the share links, whose keys are in selectedKeys. Links to the items themselves are
+// always revoked.
+//
+// The items are purged last, so that the same preview can be requested again after an error.
 func (t Purger) Purge(ctx context.Context, q *PurgePreview, selectedKeys []string) error {
 	for _, l := range q.Links {
 		if l.TargetsPurgedItem || slices.Contains(selectedKeys, l.Key) {
@@ -131,9 +141,10 @@ func (t Purger) Purge(ctx context.Context, q *PurgePreview, selectedKeys []strin
 	return purgeItems(ctx, t.OpenStore(q.space), q.user, q.Items)
 }
 
-// listPageSize is how many rows are read at once.
+// listPageSize is the number of trash items that are read per call to the store.
 const listPageSize = 1000
 
+// listTrash returns all items in the trash whose node is accepted by match.
 func listTrash(ctx context.Context, s Store, match func(catalog.NodeID) bool) (all []catalog.TrashEntry, err error) {
 	for from := ""; ; {
 		rows, err := s.ListTrash(ctx, from, listPageSize)

@@ -12,40 +12,46 @@ import (
 )
 
 const (
-	// MaxSmallFileSize is the most bytes of a file that is stored beside others: it waits in memory.
+	// MaxSmallFileSize is the size in bytes of the largest file that is stored concurrently with
+	// other files. Such a file is buffered in memory while it waits.
 	MaxSmallFileSize = 256 << 10
-	// maxBatchMemoryBytes is the memory of all crowds of a box. A file counts twice its bytes, and minFileMemoryBytes at least.
+	// maxBatchMemoryBytes is the memory budget that all batches of a box share. A file is charged
+	// twice its size, and at least minFileMemoryBytes.
 	maxBatchMemoryBytes = 24 << 20
 	minFileMemoryBytes  = 48 << 10
 )
 
-// Batch stores the files of one request side by side, so that they wait for the other houses together.
-// It is for one goroutine, which ends it with Wait.
+// Batch stores the files of one request concurrently, so that their waits for the other houses
+// overlap. It must be used by a single goroutine, which finishes it by calling [Batch.Wait].
 type Batch struct {
 	manager *Manager
-	queue   []*pendingFile // in the order of coming
+	queue   []*pendingFile // in the order in which the files were added
 }
 
-// BatchFile is a file for a Crowd.
+// BatchFile describes a file to add to a [Batch].
 type BatchFile struct {
-	// Name says which files may want the same place: those get theirs in the order of coming.
+	// Name identifies files that may compete for the same path. Files with the same name, ignoring
+	// case, are created in the order in which they were added.
 	Name  string
 	Store Store
-	// OnResult gets the outcome: within Add or Wait, and after that of all files before.
+	// OnResult receives the file's result. It is called from within Add or Wait, after the
+	// callbacks of all earlier files.
 	OnResult func(space.WriteResult, error)
 }
 
+// pendingFile is a file in a Batch whose result has not been reported yet.
 type pendingFile struct {
 	BatchFile
-	done   chan struct{} // closed when answer and err are set
+	done   chan struct{} // closed when result and err are set
 	result space.WriteResult
 	err    error
 }
 
-// NewBatch returns an empty one.
+// NewBatch returns an empty batch.
 func (manager *Manager) NewBatch() *Batch { return &Batch{manager: manager} }
 
-// Add reads a file to its end; space.WithSizeHint may say how long it is at most. For a small one it returns before that is stored.
+// Add reads r to its end and stores the file. The reader may carry a maximum size from
+// [space.WithSizeHint]. For a small file, Add returns before the file is stored.
 func (c *Batch) Add(ctx context.Context, f BatchFile, r io.Reader) {
 	head, err := io.ReadAll(io.LimitReader(r, MaxSmallFileSize+1))
 	if err == nil && len(head) <= MaxSmallFileSize {
@@ -60,7 +66,7 @@ func (c *Batch) Add(ctx context.Context, f BatchFile, r io.Reader) {
 	c.enqueue(f).stageAndCreate(ctx, space.WithSizeHint(io.MultiReader(bytes.NewReader(head), r), space.SizeHint(r)), previous)
 }
 
-// addSmallFile waits for memory, and has a file stored in a goroutine of its own.
+// addSmallFile waits until the memory budget allows the file and then stores it in a new goroutine.
 func (c *Batch) addSmallFile(ctx context.Context, f BatchFile, b []byte) {
 	previous, weight := c.lastWithSameName(f), max(2*int64(len(b)), minFileMemoryBytes)
 	pending := c.enqueue(f)
@@ -68,13 +74,14 @@ func (c *Batch) addSmallFile(ctx context.Context, f BatchFile, b []byte) {
 		pending.finish(space.WriteResult{}, err)
 		return
 	}
-	go func() { // Wait waits for it
+	go func() { // Wait waits for this goroutine
 		defer c.manager.batchMemory.Release(weight)
 		pending.stageAndCreate(ctx, space.WithSizeHint(bytes.NewReader(b), int64(len(b))), previous)
 	}()
 }
 
-// lastWithSameName returns the last file that may want the place of f, or nil.
+// lastWithSameName returns the most recently added file that may compete with f for a path, or nil
+// if there is none.
 func (c *Batch) lastWithSameName(f BatchFile) *pendingFile {
 	for _, pending := range slices.Backward(c.queue) {
 		if strings.EqualFold(pending.Name, f.Name) {
@@ -84,6 +91,8 @@ func (c *Batch) lastWithSameName(f BatchFile) *pendingFile {
 	return nil
 }
 
+// enqueue appends f to the queue. If the queue is full, it first waits for the oldest file and
+// reports its result.
 func (c *Batch) enqueue(f BatchFile) *pendingFile {
 	c.reportResults(MaxBundleFiles - 1)
 	pending := &pendingFile{BatchFile: f, done: make(chan struct{})}
@@ -91,9 +100,11 @@ func (c *Batch) enqueue(f BatchFile) *pendingFile {
 	return pending
 }
 
-// Wait returns when all files have been told their outcomes.
+// Wait returns when the results of all files have been reported to their callbacks.
 func (c *Batch) Wait() { c.reportResults(0) }
 
+// reportResults waits for the oldest files and reports their results until at most n files remain
+// in the queue.
 func (c *Batch) reportResults(n int) {
 	for ; len(c.queue) > n; c.queue = c.queue[1:] {
 		pending := c.queue[0]
@@ -102,7 +113,8 @@ func (c *Batch) reportResults(n int) {
 	}
 }
 
-// stageAndCreate keeps the bytes, and names them when the file before, if there is one, is over.
+// stageAndCreate stages the content and then creates the file. If previous is not nil, the file is
+// created only after previous has finished.
 func (f *pendingFile) stageAndCreate(ctx context.Context, r io.Reader, previous *pendingFile) {
 	c, err := f.Store.Stage(ctx, r)
 	if previous != nil {

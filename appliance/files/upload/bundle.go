@@ -12,29 +12,31 @@ import (
 	"redhen/provision/ident"
 )
 
-// A bundle is many small files in one request. Its sender gives it a key, and each file a number. What has
-// arrived is remembered by those, so that it is not stored again when the answer was lost.
+// A bundle is a set of small files that are sent in one request. The sender gives the bundle a key
+// and each file an index. Stored files are remembered by key and index, so that a retry after a
+// lost response does not store them again.
 const (
-	// MaxBundleFiles is how many files a bundle has at most.
+	// MaxBundleFiles is the maximum number of files in a bundle.
 	MaxBundleFiles = 256
-	// maxBundleCacheBytes bounds what is remembered of all bundles: those that were quiet for longest are forgotten. Their
-	// files are still found by their bytes, as any that is sent twice.
+	// maxBundleCacheBytes limits the memory used to remember the results of all bundles. The
+	// bundles that have been idle longest are evicted first. A resent file of an evicted bundle is
+	// still recognized by its content, like any file that is sent twice.
 	maxBundleCacheBytes = 8 << 20
-	resultOverheadBytes = 400 // of an answer or an empty bundle, without names
+	resultOverheadBytes = 400 // size of a result or an empty bundle, excluding names
 )
 
-// ErrInvalidBundle says that a list of files is none that a bundle can have.
+// ErrInvalidBundle indicates that a bundle's key or file list is invalid.
 var ErrInvalidBundle = errors.New("upload: no bundle")
 
-// BundleFile is a file of a bundle.
+// BundleFile describes one file of a bundle.
 type BundleFile struct {
 	Index int    // from 0 to MaxBundleFiles-1
-	Size  int64  // at most Small
-	Name  string // see Coming
+	Size  int64  // at most MaxSmallFileSize
+	Name  string // same meaning as in BatchFile
 	Store Store
 }
 
-// FileResult is what became of a member.
+// FileResult is the result of storing one file of a bundle.
 type FileResult struct {
 	Result space.WriteResult // without properties
 	Err    error
@@ -48,25 +50,28 @@ type bundleKey struct {
 	key   string
 }
 
+// bundleState is the state that is remembered between the requests for one bundle.
 type bundleState struct {
-	lock chan struct{} // full while a request works on it
+	lock chan struct{} // full while a request is processing the bundle
 
-	// Guarded by Uploads.mu.
+	// The fields below are guarded by Manager.mu.
 	storedResults map[int]FileResult
 	memoryBytes   int
-	refCount      int                // requests that have the turn, or wait for it
-	cancelWrites  context.CancelFunc // ends the storing of the last that had it
+	refCount      int                // requests that hold the lock or are waiting for it
+	cancelWrites  context.CancelFunc // cancels the writes of the last lock holder
 	lastUsed      time.Time
 }
 
-// StoreBundle stores members, whose bytes follow each other in body. It returns the outcomes of these and of all that
-// have arrived under the key before, by their numbers. If body breaks off (space.ErrUploadTruncated) or ctx ends, the
-// files that came whole are stored all the same, and the next call waits for that.
+// StoreBundle stores the given files, whose contents follow each other in body. It returns, by
+// index, the results for these files and for all files that were stored earlier under the same key.
+//
+// If body is truncated ([space.ErrUploadTruncated]) or ctx is done, the files that were received
+// completely are still stored. The next call for the same key waits until that has finished.
 func (u *Manager) StoreBundle(ctx context.Context, owner ident.AccountID, key string, files []BundleFile, body io.Reader) (map[int]FileResult, error) {
 	if key == "" || len(key) > 64 || len(files) > MaxBundleFiles || slices.ContainsFunc(files, BundleFile.isInvalid) {
 		return nil, ErrInvalidBundle
 	}
-	storeCtx, stop := context.WithCancel(context.WithoutCancel(ctx)) // until Close
+	storeCtx, stop := context.WithCancel(context.WithoutCancel(ctx)) // outlives the request; Close cancels it
 	b, results, err := u.lockBundle(ctx, bundleKey{owner, key}, stop)
 	if err != nil {
 		stop()
@@ -75,7 +80,7 @@ func (u *Manager) StoreBundle(ctx context.Context, owner ident.AccountID, key st
 	batch := u.NewBatch()
 	readErr := batch.addBundleFiles(storeCtx, files, body, results)
 	done := make(chan struct{})
-	go func() { // ends with the stores, and those with life
+	go func() { // exits when the writes finish or storeCtx is canceled
 		defer close(done)
 		batch.Wait()
 		stop()
@@ -93,7 +98,8 @@ func (m BundleFile) isInvalid() bool {
 	return m.Index < 0 || m.Index >= MaxBundleFiles || m.Size < 0 || m.Size > MaxSmallFileSize
 }
 
-// addBundleFiles adds those that have no outcome in all, and has theirs noted there.
+// addBundleFiles reads the files from body and adds those that have no entry in results to the
+// batch. Their results are written to results when they are known.
 func (c *Batch) addBundleFiles(ctx context.Context, files []BundleFile, body io.Reader, results map[int]FileResult) error {
 	for _, m := range files {
 		b := make([]byte, m.Size)
@@ -111,7 +117,8 @@ func (c *Batch) addBundleFiles(ctx context.Context, files []BundleFile, body io.
 	return nil
 }
 
-// lockBundle waits until nobody else works on a bundle, and returns a copy of what has arrived of it. The caller ends with remember.
+// lockBundle waits for exclusive access to a bundle and returns the bundle with a copy of its
+// stored results. The caller must release the bundle with releaseBundle.
 func (u *Manager) lockBundle(ctx context.Context, k bundleKey, stop context.CancelFunc) (*bundleState, map[int]FileResult, error) {
 	b, err := u.retainBundle(k)
 	if err != nil {
@@ -136,7 +143,8 @@ func (u *Manager) lockBundle(ctx context.Context, k bundleKey, stop context.Canc
 	return b, maps.Clone(b.storedResults), nil
 }
 
-// retainBundle finds or makes a bundle, and counts one more user of it. ErrBusy when there are too many.
+// retainBundle finds or creates a bundle and increments its reference count. It returns [ErrBusy]
+// if too many bundle requests are active.
 func (u *Manager) retainBundle(k bundleKey) (*bundleState, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -157,7 +165,8 @@ func (u *Manager) retainBundle(k bundleKey) (*bundleState, error) {
 	return u.bundles[k], nil
 }
 
-// releaseBundle ends a turn. A file that was refused may be tried again.
+// releaseBundle saves the successful results and releases the bundle's lock. Failures are not
+// saved, so a rejected file can be sent again.
 func (u *Manager) releaseBundle(b *bundleState, results map[int]FileResult) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -173,7 +182,8 @@ func (u *Manager) releaseBundle(b *bundleState, results map[int]FileResult) {
 	u.evictBundles()
 }
 
-// evictBundles forgets what is old or too much. mu is held.
+// evictBundles removes idle bundles that have expired or that exceed the memory limit. The caller
+// must hold u.mu.
 func (u *Manager) evictBundles() {
 	for {
 		var oldestKey bundleKey
@@ -191,8 +201,9 @@ func (u *Manager) evictBundles() {
 	}
 }
 
-// BundleResults returns the members of a bundle that have arrived, by their numbers; none of one that is not known.
-// It waits for those that are being stored, or for ctx. Nobody changes the map.
+// BundleResults returns the results for the stored files of a bundle, by index. It returns nil for
+// an unknown bundle. It first waits until the writes in progress have finished or ctx is done. The
+// returned map must not be modified.
 func (u *Manager) BundleResults(ctx context.Context, owner ident.AccountID, key string) map[int]FileResult {
 	u.mu.Lock()
 	b := u.bundles[bundleKey{owner, key}]

@@ -18,11 +18,11 @@ import (
 
 const roundTripTime = 100 * time.Millisecond
 
-// slowStore is a store whose names take a round trip.
+// slowStore is a Store that takes one network round trip to create a file.
 type slowStore struct {
 	fakeStore
 
-	mu                    sync.Mutex // guards what follows
+	mu                    sync.Mutex // guards the fields below
 	named                 []string
 	inFlight, maxInFlight int
 }
@@ -43,7 +43,8 @@ func (f *slowStore) CreateFile(ctx context.Context, c manifest.Content) (space.W
 	return space.WriteResult{Copies: 2}, ctx.Err()
 }
 
-// makeBundleFiles returns n of two bytes each, and those bytes.
+// makeBundleFiles returns n bundle files of two bytes each, and the request body that contains
+// them.
 func makeBundleFiles(n int, store Store) (ms []BundleFile, body string) {
 	for i := range n {
 		ms, body = append(ms, BundleFile{i, 2, fmt.Sprint(i), store}), body+fmt.Sprintf("%02x", i)
@@ -65,7 +66,8 @@ func TestStoreBundle_TakesOneRoundTrip(t *testing.T) {
 	})
 }
 
-// The line breaks within a file, and the next try comes while the first ones still wait for the other houses.
+// The connection breaks in the middle of a file, and the retry arrives while the first files are
+// still waiting for the other houses.
 func TestStoreBundle_RetryAfterTruncationStoresNothingTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		u, store := NewManager(nil), &slowStore{}

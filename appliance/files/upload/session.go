@@ -11,37 +11,38 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// session is one upload. Its store works on it while pieces come; when it was left, what is
-// here waits in half.
+// session is the state of one resumable upload. While pieces arrive, a worker streams them into the
+// store. When the upload is suspended, the bytes received so far remain staged in partial.
 type session struct {
 	file  FileSpec
 	id    string
 	store Store
-	ctx   context.Context // of the box, not of a request
+	ctx   context.Context // lifetime of the box, not of a request
 	now   func() time.Time
 
-	pieceMu sync.Mutex // held while a piece arrives, and while it gives way
+	pieceMu sync.Mutex // held while receiving a piece or suspending
 
-	mu            sync.Mutex   // guards what follows
-	receivedBytes int64        // bytes that the store has taken
-	lastActivity  time.Time    // when the last bytes came, or when it was over
-	worker        *storeWorker // nil: the store does not work on it
+	mu            sync.Mutex   // guards the fields below
+	receivedBytes int64        // bytes that the store has accepted
+	lastActivity  time.Time    // when bytes last arrived or the worker ended
+	worker        *storeWorker // nil while no worker is running
 	partial       *manifest.Content
-	cancelStaging context.CancelFunc // of the run that left half: the store keeps that while it lasts
-	aborted       bool               // no store may work on it any more
-	finished      bool               // answer and err are its outcome
+	cancelStaging context.CancelFunc // cancels the context that keeps partial staged
+	aborted       bool               // no worker may start any more
+	finished      bool               // result and err are final
 	result        space.WriteResult
 	err           error
 }
 
-// storeWorker is the store at work on one upload.
+// storeWorker is a goroutine that streams one upload into the store.
 type storeWorker struct {
 	pipe   *io.PipeWriter
 	cancel context.CancelFunc
 	done   chan struct{} // closed when the store has returned
 }
 
-// startWorker has the store work on what comes, behind what is here already.
+// startWorker starts a worker that stores the bytes received so far, followed by the pieces that
+// arrive next.
 func (e *session) startWorker() (*storeWorker, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -51,11 +52,12 @@ func (e *session) startWorker() (*storeWorker, error) {
 	r, w := io.Pipe()
 	ctx, stop := context.WithCancel(e.ctx)
 	e.worker = &storeWorker{pipe: w, cancel: stop, done: make(chan struct{})}
-	go e.runWorker(ctx, e.worker, r, e.partial) // ends with the last piece, when it gives way, or with ctx
+	go e.runWorker(ctx, e.worker, r, e.partial) // exits after the last piece, on suspension, or when ctx is done
 	return e.worker, nil
 }
 
-// runWorker runs the store, once.
+// runWorker is the body of a worker. It stages the content once and creates the file if the content
+// is complete.
 func (e *session) runWorker(ctx context.Context, worker *storeWorker, r *io.PipeReader, partial *manifest.Content) {
 	defer close(worker.done)
 	defer context.AfterFunc(ctx, func() { r.CloseWithError(space.ErrUploadTruncated) })()
@@ -82,7 +84,7 @@ func (e *session) runWorker(ctx context.Context, worker *storeWorker, r *io.Pipe
 	e.worker, e.lastActivity = nil, e.now()
 	e.releasePartial()
 	switch {
-	case partialReader != nil && partialReader.err != nil: // what was here is gone: it begins anew
+	case partialReader != nil && partialReader.err != nil: // the partial content is lost, so the upload restarts
 		e.partial, e.receivedBytes = nil, 0
 	case err == nil && !complete:
 		e.partial, e.receivedBytes = &c, c.Size
@@ -94,20 +96,21 @@ func (e *session) runWorker(ctx context.Context, worker *storeWorker, r *io.Pipe
 	}
 }
 
-// releasePartial tells the store that nobody waits for what it kept. mu is held.
+// releasePartial tells the store that the partial content is not needed any more. The caller must
+// hold e.mu.
 func (e *session) releasePartial() {
 	if e.cancelStaging != nil {
 		e.cancelStaging()
 	}
 }
 
-// errorRecordingReader remembers that what was kept cannot be read any more.
+// errorRecordingReader records the error that occurs when staged content cannot be read any more.
 type errorRecordingReader struct {
 	r   io.Reader
 	err error
 }
 
-// Read reads and remembers.
+// Read implements io.Reader and records any error other than io.EOF.
 func (l *errorRecordingReader) Read(b []byte) (int, error) {
 	n, err := l.r.Read(b)
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -116,8 +119,8 @@ func (l *errorRecordingReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// trySuspend ends the store's work on an upload that was left; what is here stays. False
-// when its next piece has come in this moment.
+// trySuspend stops the worker of an idle upload. The bytes received so far remain staged. It
+// returns false if a piece is arriving at this moment.
 func (e *session) trySuspend() bool {
 	if !e.pieceMu.TryLock() {
 		return false
@@ -130,7 +133,7 @@ func (e *session) trySuspend() bool {
 	return true
 }
 
-// partialContent returns what is here of an upload that has given way.
+// partialContent returns the staged content of a suspended upload.
 func (e *session) partialContent() (c manifest.Content, err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -140,7 +143,7 @@ func (e *session) partialContent() (c manifest.Content, err error) {
 	return c, e.err
 }
 
-// abort gives an upload up.
+// abort cancels the upload and waits for its worker to exit.
 func (e *session) abort() {
 	e.mu.Lock()
 	worker := e.worker
@@ -153,7 +156,8 @@ func (e *session) abort() {
 	}
 }
 
-// writePiece hands the bytes on to the store. More than the file was to have are refused.
+// writePiece copies body to the worker. If body exceeds the declared file size, it aborts the
+// upload.
 func (e *session) writePiece(worker *storeWorker, body io.Reader) error {
 	remaining := e.file.Size - e.offset()
 	buf := make([]byte, 64<<10)
@@ -166,13 +170,13 @@ func (e *session) writePiece(worker *storeWorker, body io.Reader) error {
 		written, writeErr := worker.pipe.Write(buf[:n])
 		remaining -= int64(written)
 		switch {
-		case writeErr != nil: // the store has ended: its error says why
+		case writeErr != nil: // the worker has exited; its error gives the reason
 			<-worker.done
 			if e.isFinished() {
 				_, storeErr := e.state()
 				return storeErr
 			}
-			return ErrWrongOffset // what was here is gone
+			return ErrWrongOffset // the partial content was lost
 		case errors.Is(err, io.EOF):
 			e.recordProgress(written)
 			return nil
@@ -209,7 +213,7 @@ func (e *session) offset() int64 {
 	return e.receivedBytes
 }
 
-// idleTime is for how long nothing has come.
+// idleTime returns the time since the upload's last activity.
 func (e *session) idleTime() time.Duration {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -1,12 +1,14 @@
-// Package upload lets a file arrive in pieces: a phone that loses its connection, or
-// is locked, asks how much of the file is here, and goes on from there.
+// Package upload implements resumable uploads. A file arrives in pieces. A phone that loses its
+// connection or is locked asks how much of the file has been received and continues from there.
 //
-// The bytes go into one store as they arrive, in bounded memory; only when the last
-// one is here does the file get its name. An upload that was left gives way when others
-// need its place: what is here of it stays in the store, and it goes on from there. A box
-// that restarts forgets what was half here, and the file begins anew.
+// The bytes are streamed into one store as they arrive, using a bounded amount of memory. The file
+// gets its name only after the last byte has arrived. An idle upload is suspended when another
+// upload needs its slot. The bytes received so far stay in the store, and the upload resumes from
+// there. A box that restarts forgets its partial uploads, and those files start again from the
+// beginning.
 //
-// Small files come many in one request, and are stored side by side: see Crowd and Manager.StoreBundle.
+// Small files are sent many to a request and are stored concurrently. See [Batch] and
+// [Manager.StoreBundle].
 package upload
 
 import (
@@ -27,72 +29,78 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// What may be stored at once: each such upload holds a few chunks in memory.
+// Limits on uploads. The number of uploads that are stored concurrently is limited, in total and
+// per user, because each holds a few chunks (pieces of content) in memory.
 const (
 	MaxActiveUploads = 12
 	MaxActivePerUser = 6
-	// MinIdleBeforeSuspend is how long nothing must have come of an upload that gives way to another.
+	// MinIdleBeforeSuspend is how long an upload must have received nothing before it may be
+	// suspended in favour of another upload.
 	MinIdleBeforeSuspend = 500 * time.Millisecond
-	// ResumeTimeout is how long an upload waits for its next piece: the store keeps what
-	// nothing names for a week.
+	// ResumeTimeout is how long an upload waits for its next piece. It is shorter than the week for
+	// which the store retains unreferenced content.
 	ResumeTimeout = 3 * 24 * time.Hour
-	// resultRetention is how long the outcome of a finished one can be asked for.
+	// resultRetention is how long the result of a finished upload remains available.
 	resultRetention = time.Hour
-	// maxTrackedUploads bounds those that are remembered: who was quiet for longest is forgotten.
+	// maxTrackedUploads limits the number of uploads that are remembered. The upload that has been
+	// idle longest is evicted first.
 	maxTrackedUploads = 4096
 )
 
-// Errors beside those of the store.
+// Errors that this package returns in addition to those of the store.
 var (
-	// ErrUnknownUpload: there is no such upload, or it was given up.
+	// ErrUnknownUpload indicates that the upload does not exist or was aborted.
 	ErrUnknownUpload = errors.New("upload: unknown")
-	// ErrBusy: too many are being sent in this moment.
+	// ErrBusy indicates that too many uploads are in progress.
 	ErrBusy = errors.New("upload: too many are under way")
-	// ErrWrongOffset: the piece does not begin where the last one ended.
+	// ErrWrongOffset indicates that a piece does not start where the previous piece ended.
 	ErrWrongOffset = errors.New("upload: a piece from elsewhere")
 )
 
-// Store is where the bytes of one file go.
+// Store is the destination for the content of one file.
 type Store interface {
-	// Stage stores all that r gives, without a name, for as long as ctx lasts.
+	// Stage stores all bytes of r without giving them a name. The content is retained until ctx is
+	// done.
 	Stage(ctx context.Context, r io.Reader) (manifest.Content, error)
-	// OpenStaged gives it back.
+	// OpenStaged returns a reader for staged content.
 	OpenStaged(ctx context.Context, c manifest.Content) io.ReadCloser
-	// CreateFile gives the file its place when all of it is here.
+	// CreateFile creates the file from its staged content once the content is complete.
 	CreateFile(ctx context.Context, c manifest.Content) (space.WriteResult, error)
 }
 
-// FileSpec says which file of which person it is. The same file, chosen again after the
-// page was loaded anew, goes on where it was.
+// FileSpec identifies the file of an upload and its owner. If the user reloads the page and selects
+// the same file again, the upload resumes where it stopped.
 type FileSpec struct {
 	Owner ident.AccountID
-	// Space and Path are where it goes; Path is clean.
+	// Space and Path are the destination of the file. Path must be clean.
 	Space, Path string
-	// Size in bytes, or Endless.
+	// Size is the size in bytes, or [UnknownSize].
 	Size int64
-	// ModTimeMillis is the file's own time, in milliseconds.
+	// ModTimeMillis is the file's own modification time, in milliseconds.
 	ModTimeMillis int64
-	// Key tells apart what is alike in all that: phones call many photos image.jpg.
+	// Key distinguishes files whose other fields are all equal. For example, phones name many
+	// photos image.jpg.
 	Key string
 }
 
-// UnknownSize is the Size of a file whose end only its sender knows: the store never names it. See Rest.
+// UnknownSize is the Size of a file whose end only the sender knows. The store is never asked to
+// create such a file. Use [Manager.Flush] to get its content.
 const UnknownSize = math.MaxInt64
 
-// Manager are those of a box. They are safe for concurrent use.
+// Manager tracks the uploads of a box. It is safe for concurrent use.
 type Manager struct {
 	now func() time.Time
 
-	batchMemory *semaphore.Weighted // bytes of crowds
-	slotMu      sync.Mutex          // held while an upload looks for a place to be stored
+	batchMemory *semaphore.Weighted // batchMemory budget of all batches, in bytes
+	slotMu      sync.Mutex          // held while an upload looks for a worker slot
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	sessions map[string]*session
 	bundles  map[bundleKey]*bundleState
 	closed   bool
 }
 
-// NewManager returns no uploads. A nil now is time.Now.
+// NewManager returns a Manager that has no uploads. If now is nil, time.Now is used.
 func NewManager(now func() time.Time) *Manager {
 	if now == nil {
 		now = time.Now
@@ -100,9 +108,11 @@ func NewManager(now func() time.Time) *Manager {
 	return &Manager{now: now, batchMemory: semaphore.NewWeighted(maxBatchMemoryBytes), sessions: map[string]*session{}, bundles: map[bundleKey]*bundleState{}}
 }
 
-// Begin begins an upload, or finds the one of the same file that is under way, and
-// returns its ID and how many bytes are here. The store works until the upload is
-// over or ctx ends: ctx must not be that of one request.
+// Begin starts an upload, or finds the unfinished upload of the same file. It returns the ID of the
+// upload and the number of bytes received so far.
+//
+// The store keeps working until the upload finishes or ctx is done, so ctx must outlive the current
+// request.
 func (u *Manager) Begin(ctx context.Context, f FileSpec, store Store) (id string, offset int64, err error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -120,14 +130,15 @@ func (u *Manager) Begin(ctx context.Context, f FileSpec, store Store) (id string
 	return e.id, 0, nil
 }
 
-// evictSessions forgets what nobody asks for any more. mu is held.
+// evictSessions removes expired uploads. If the limit on tracked uploads is reached, it also
+// removes the one that has been idle longest. The caller must hold u.mu.
 func (u *Manager) evictSessions() {
 	var idlest *session
 	for id, e := range u.sessions {
 		idle := e.idleTime()
 		if idle > ResumeTimeout || e.isFinished() && idle > resultRetention {
 			delete(u.sessions, id)
-			go e.abort() // the store has to notice
+			go e.abort() // abort blocks until the store notices
 			continue
 		}
 		if idlest == nil || idle > idlest.idleTime() {
@@ -150,16 +161,16 @@ func (u *Manager) findSession(owner ident.AccountID, id string) (*session, error
 	return e, nil
 }
 
-// Progress is how far an upload is.
+// Progress describes how far an upload has got.
 type Progress struct {
-	// Offset is how many bytes are here.
+	// Offset is the number of bytes received so far.
 	Offset int64
-	// Done is true when the file is where it belongs, as Answer says.
+	// Done reports whether the file has been created. If so, Result says where.
 	Done   bool
 	Result space.WriteResult
 }
 
-// Progress returns how far an upload is; the error is the store's.
+// Progress returns the progress of an upload. If the store failed, it returns the store's error.
 func (u *Manager) Progress(owner ident.AccountID, id string) (Progress, error) {
 	e, err := u.findSession(owner, id)
 	if err != nil {
@@ -168,15 +179,15 @@ func (u *Manager) Progress(owner ident.AccountID, id string) (Progress, error) {
 	return e.state()
 }
 
-// WritePiece takes the bytes of the file from an offset on, which must be where the last
-// piece ended. A piece that breaks off counts as far as it came. With the last byte
-// it waits for the store, or for ctx.
+// WritePiece appends body to the upload. The offset from must be where the previous piece ended. If
+// the piece is truncated, the bytes that did arrive still count. After the last byte of the file,
+// WritePiece waits until the store has finished or ctx is done.
 func (u *Manager) WritePiece(ctx context.Context, owner ident.AccountID, id string, from int64, body io.Reader) (Progress, error) {
 	e, err := u.findSession(owner, id)
 	if err != nil {
 		return Progress{}, err
 	}
-	if !e.pieceMu.TryLock() { // the one before has not noticed yet that it is cut
+	if !e.pieceMu.TryLock() { // the previous request has not yet noticed its broken connection
 		return Progress{Offset: e.offset()}, ErrWrongOffset
 	}
 	defer e.pieceMu.Unlock()
@@ -196,7 +207,7 @@ func (u *Manager) WritePiece(ctx context.Context, owner ident.AccountID, id stri
 	if e.offset() < e.file.Size {
 		return Progress{Offset: e.offset()}, nil
 	}
-	worker.pipe.Close() // the end of the file
+	worker.pipe.Close() // signals the end of the file
 	select {
 	case <-worker.done:
 		return e.state()
@@ -205,8 +216,9 @@ func (u *Manager) WritePiece(ctx context.Context, owner ident.AccountID, id stri
 	}
 }
 
-// ensureWorker has the store work on an upload. When too many are being stored, the one that was
-// left for longest gives way; ErrBusy when all are being sent.
+// ensureWorker returns the worker of an upload and starts one if necessary. If all slots are taken,
+// it suspends the upload that has been idle longest. It returns [ErrBusy] if all uploads that hold
+// a slot are receiving data.
 func (u *Manager) ensureWorker(ctx context.Context, e *session) (*storeWorker, error) {
 	if worker := e.currentWorker(); worker != nil {
 		return worker, nil
@@ -230,8 +242,9 @@ func (u *Manager) ensureWorker(ctx context.Context, e *session) (*storeWorker, e
 	return nil, ErrBusy
 }
 
-// findSuspendCandidate reports whether there is no place for one more upload of a person, and who of
-// those that have one was left for longest: of the person's own if they have too many.
+// findSuspendCandidate reports whether there is no free slot for another upload by owner. In that
+// case it also returns the active upload that has been idle longest, or nil if none has been idle
+// long enough. If owner has reached the per-user limit, only that user's uploads are considered.
 func (u *Manager) findSuspendCandidate(owner ident.AccountID) (candidate *session, full bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -258,8 +271,9 @@ func (u *Manager) findSuspendCandidate(owner ident.AccountID) (candidate *sessio
 	return candidate, true
 }
 
-// Flush has the store finish what is here of an upload, and returns it. It is kept until Stop;
-// more pieces may follow. ErrWrongOffset while one arrives.
+// Flush makes the store finish staging the bytes received so far and returns that content. The
+// content is retained until [Manager.Abort] is called, and more pieces may follow. Flush returns
+// [ErrWrongOffset] while a piece is arriving.
 func (u *Manager) Flush(owner ident.AccountID, id string) (manifest.Content, error) {
 	e, err := u.findSession(owner, id)
 	if err != nil {
@@ -271,7 +285,7 @@ func (u *Manager) Flush(owner ident.AccountID, id string) (manifest.Content, err
 	return e.partialContent()
 }
 
-// Abort gives an upload up; nothing of it is seen.
+// Abort cancels an upload. No part of the file becomes visible.
 func (u *Manager) Abort(owner ident.AccountID, id string) error {
 	e, err := u.findSession(owner, id)
 	if err != nil {
@@ -284,7 +298,7 @@ func (u *Manager) Abort(owner ident.AccountID, id string) error {
 	return nil
 }
 
-// Close gives all uploads up that are under way, and waits for their stores.
+// Close aborts all uploads in progress and waits for their stores to return.
 func (u *Manager) Close() {
 	u.mu.Lock()
 	open := slices.Collect(maps.Values(u.sessions))

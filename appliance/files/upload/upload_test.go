@@ -19,18 +19,18 @@ import (
 
 const testUser = ident.AccountID("00000000000000aa")
 
-// fakeStore is a store that remembers what it was given.
+// fakeStore is a Store that records what it receives.
 type fakeStore struct {
 	stageErr          error
-	stagedContentLost bool // what was kept cannot be read
+	stagedContentLost bool // staged content cannot be read
 
-	mu          sync.Mutex // guards what follows
+	mu          sync.Mutex // guards the fields below
 	created     string
-	stageCtxErr func() error // of the last Keep: nil while it is wanted
+	stageCtxErr func() error // Err of the last Stage call's context; nil while staged
 	sizeHint    int64
 }
 
-// createdContent is what got a name.
+// createdContent returns the content of the file that was created.
 func (s *fakeStore) createdContent() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -44,7 +44,7 @@ func (s *fakeStore) Stage(ctx context.Context, r io.Reader) (manifest.Content, e
 	if s.stageErr != nil {
 		return manifest.Content{}, s.stageErr
 	}
-	return manifest.Build(ctx, r, nil) // short texts need no chunk
+	return manifest.Build(ctx, r, nil) // short content is stored inline and needs no chunks
 }
 
 func (s *fakeStore) OpenStaged(_ context.Context, c manifest.Content) io.ReadCloser {
@@ -113,7 +113,8 @@ func TestWritePiece_AppendsAtExpectedOffset(t *testing.T) {
 	}
 }
 
-// TestUpload_ResumesAfterBrokenConnection: what arrived before the line broke is not sent again.
+// TestUpload_ResumesAfterBrokenConnection checks that bytes received before the connection broke do
+// not have to be sent again.
 func TestUpload_ResumesAfterBrokenConnection(t *testing.T) {
 	u, s := NewManager(nil), &fakeStore{}
 	id := mustBegin(t, u, fileOfSize(10), s)
@@ -121,7 +122,7 @@ func TestUpload_ResumesAfterBrokenConnection(t *testing.T) {
 	if st, err := u.WritePiece(t.Context(), testUser, id, 0, broken); !errors.Is(err, space.ErrUploadTruncated) || st.Offset != 3 {
 		t.Fatalf("%+v, %v", st, err)
 	}
-	again, at, err := u.Begin(t.Context(), fileOfSize(10), s) // the page was loaded anew
+	again, at, err := u.Begin(t.Context(), fileOfSize(10), s) // the page was reloaded
 	if err != nil || again != id || at != 3 {
 		t.Fatalf("%s at %d, %v", again, at, err)
 	}
@@ -152,7 +153,7 @@ func TestWritePiece_RejectsMoreThanDeclaredSize(t *testing.T) {
 	}
 }
 
-// TestWritePiece_ReturnsStoreError: a full disk is told to whoever sends.
+// TestWritePiece_ReturnsStoreError checks that the sender is told when the disk is full.
 func TestWritePiece_ReturnsStoreError(t *testing.T) {
 	u, s := NewManager(nil), &fakeStore{stageErr: space.ErrFull}
 	id := mustBegin(t, u, fileOfSize(5), s)
@@ -178,7 +179,7 @@ func TestUpload_IsHiddenFromOtherUsers(t *testing.T) {
 	}
 }
 
-// mustWritePiece sends a part of a file.
+// mustWritePiece uploads one piece of a file and fails the test on error.
 func mustWritePiece(t *testing.T, u *Manager, id string, from int64, text string) Progress {
 	t.Helper()
 	st, err := u.WritePiece(t.Context(), testUser, id, from, strings.NewReader(text))
@@ -188,7 +189,8 @@ func mustWritePiece(t *testing.T, u *Manager, id string, from int64, text string
 	return st
 }
 
-// Rule: who left an upload keeps nobody from the next one, and goes on where it was.
+// TestUpload_IdleUploadIsSuspendedAndResumes checks that an idle upload does not block new uploads
+// and can later resume where it stopped.
 func TestUpload_IdleUploadIsSuspendedAndResumes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		u, first := NewManager(nil), &fakeStore{}
@@ -211,7 +213,8 @@ func TestUpload_IdleUploadIsSuspendedAndResumes(t *testing.T) {
 	})
 }
 
-// Rule: what gave way and is gone from the disk begins anew, by itself.
+// TestUpload_RestartsIfStagedContentIsLost checks that a suspended upload restarts from the
+// beginning if its staged content is no longer on disk.
 func TestUpload_RestartsIfStagedContentIsLost(t *testing.T) {
 	u, s := NewManager(nil), &fakeStore{stagedContentLost: true}
 	id := mustBegin(t, u, fileOfSize(10), s)
@@ -227,7 +230,8 @@ func TestUpload_RestartsIfStagedContentIsLost(t *testing.T) {
 	}
 }
 
-// Rule: photos that are alike in name, size and time are as many as they are.
+// TestBegin_KeyDistinguishesSimilarFiles checks that photos with the same name, size and time are
+// separate uploads if their keys differ.
 func TestBegin_KeyDistinguishesSimilarFiles(t *testing.T) {
 	u := NewManager(nil)
 	one, two := fileOfSize(5), fileOfSize(5)
@@ -237,7 +241,8 @@ func TestBegin_KeyDistinguishesSimilarFiles(t *testing.T) {
 	}
 }
 
-// Rule: those that are being sent are bounded, and what nobody goes on with is forgotten.
+// TestManager_LimitsActiveUploadsAndExpiresIdleOnes checks that the number of active uploads is
+// limited and that abandoned uploads are eventually removed.
 func TestManager_LimitsActiveUploadsAndExpiresIdleOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		u := NewManager(nil)
@@ -261,16 +266,17 @@ func TestManager_LimitsActiveUploadsAndExpiresIdleOnes(t *testing.T) {
 	})
 }
 
-// slowReader is a phone with a thin line.
+// slowReader simulates a phone with a slow connection.
 type slowReader struct{}
 
 func (slowReader) Read(b []byte) (int, error) {
-	time.Sleep(MinIdleBeforeSuspend / 5) // of the test's own time
+	time.Sleep(MinIdleBeforeSuspend / 5) // simulated time
 	b[0] = 'x'
 	return 1, nil
 }
 
-// TestManager_ExpiresFinishedUploads: the outcome is there for a while.
+// TestManager_ExpiresFinishedUploads checks that the result of an upload is available for a limited
+// time.
 func TestManager_ExpiresFinishedUploads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		u := NewManager(nil)

@@ -38,7 +38,7 @@ func (s *server) handleListAccounts(*http.Request) (any, error) {
 	return list, nil
 }
 
-// loginNamesByID maps the accounts to their login names.
+// loginNamesByID returns the login names of all accounts, by account ID.
 func (s *server) loginNamesByID() (map[ident.AccountID]string, error) {
 	all, err := s.Circle.Accounts()
 	names := map[ident.AccountID]string{}

@@ -1,7 +1,21 @@
-// Package api is the local HTTP interface of a box, JSON on a unix socket in its
-// state directory, and its Go client. Who may open the socket is the machine's
-// administrator: nothing here asks for a login, and only what is signed with a
-// keeper's key needs the keeper's password.
+// Package api implements the local HTTP API of a box and its Go client. The API exchanges JSON over
+// a Unix socket in the box's state directory.
+//
+// Anyone who can open the socket is treated as the machine's administrator, so no request requires
+// a login. Only requests that are signed with a keeper's key require the keeper's password.
+//
+// # Terms
+//
+//   - A space is a tree of files, such as the files of one user, an album, or a site.
+//   - A ticket is an invitation that lets one box join the circle.
+//   - To claim a new box is to become its keeper.
+//   - A gift is a box that a keeper prepares for a friend.
+//   - In a drill, a house goes silent to test that the circle works without it.
+//   - In a takeover, the circle continues without lost houses that it needed for a quorum.
+//   - A box retires when it leaves the circle voluntarily.
+//   - A scrub rereads all stored data to detect corruption.
+//   - A journal is the file that holds the writes of a box that no other house has yet.
+//   - The format level determines which data formats all boxes of the circle can read.
 package api
 
 import (
@@ -16,58 +30,63 @@ import (
 	"redhen/provision/ident"
 )
 
-// BoxInfo is what a box says of itself.
+// BoxInfo is a box's description of itself.
 type BoxInfo struct {
 	ID            ident.BoxID `json:"id"`
-	Claimed       bool        `json:"claimed"`        // it is in a circle
-	HasLeftCircle bool        `json:"left,omitempty"` // it has left Circle, and can be used anew
+	Claimed       bool        `json:"claimed"`        // the box belongs to a circle
+	HasLeftCircle bool        `json:"left,omitempty"` // the box has left Circle and can be reset
 	Circle        string      `json:"circle,omitempty"`
 	Name          string      `json:"name,omitempty"`
 	House         string      `json:"house,omitempty"`
-	WebAddress    string      `json:"pages,omitempty"` // host:port of the pages; empty when there are none
-	Port          int         `json:"port"`            // for other boxes
-	// Addresses are where other boxes may call it, as far as it knows.
+	WebAddress    string      `json:"pages,omitempty"` // host:port of the web interface; empty if none
+	Port          int         `json:"port"`            // port for connections from other boxes
+	// Addresses lists the addresses at which other boxes can connect to this box, as far as it
+	// knows.
 	Addresses []netip.AddrPort `json:"addresses,omitempty"`
-	// ClaimCode is what a person types to claim a fresh box from afar, to receive a gift,
-	// and to set a new password after the card asked for that.
+	// ClaimCode is the code that a user types to claim a new box remotely, to receive a gift, or to
+	// set a new password after a password reset was requested through the SD card.
 	ClaimCode string `json:"claimCode,omitempty"`
-	// HasPrintedClaimCode says that the code on the paper of a gift serves, and no other.
+	// HasPrintedClaimCode reports that only the claim code printed on the gift card is accepted.
 	HasPrintedClaimCode bool `json:"paper,omitempty"`
-	// IsGift says that the box is kept by its giver until somebody receives it.
+	// IsGift reports that the giver remains the keeper of the box until someone receives it.
 	IsGift    bool            `json:"gift,omitempty"`
 	FirstBoot FirstBootStatus `json:"start,omitzero"`
-	// DegradedReason says why the box cannot do its work. It then tells nothing of a circle, and cannot be claimed.
+	// DegradedReason is the reason why the box cannot operate. A degraded box reports nothing about
+	// its circle and cannot be claimed.
 	DegradedReason degraded.Reason `json:"stuck,omitzero"`
-	// MaxLevel is what this redhen reads at most, Agreed what the circle has agreed to keep.
+	// MaxLevel is the highest format level that this redhen version can read. CircleLevel is the
+	// format level that the circle has agreed on.
 	MaxLevel    uint64 `json:"level,omitempty"`
 	CircleLevel uint64 `json:"agreed,omitempty"`
 }
 
-// FirstBootStatus is what the card asked of the box, and how far that is.
+// FirstBootStatus describes the setup that the SD card requested of the box and how far it has
+// progressed.
 type FirstBootStatus struct {
 	Phase             firstboot.Stage    `json:"doing,omitempty"`
 	Message           string             `json:"sentence,omitempty"`
 	Circle            string             `json:"circle,omitempty"`
 	VerificationWords []VerificationWord `json:"words,omitempty"`
-	Problems          []string           `json:"problems,omitempty"` // with the card
+	Problems          []string           `json:"problems,omitempty"` // problems with the SD card
 }
 
-// IsZero reports whether there is nothing to say.
+// IsZero reports whether there is no setup activity and no problem to report.
 func (s FirstBootStatus) IsZero() bool { return s.Phase == firstboot.StageIdle && len(s.Problems) == 0 }
 
-// NewFirstBootStatus tells a state of a box's start.
+// NewFirstBootStatus converts a first boot state to its API form, with messages in the language of
+// w.
 func NewFirstBootStatus(w *i18n.Translator, s firstboot.State) FirstBootStatus {
 	return FirstBootStatus{s.Stage, cmp.Or(s.Message.Translate(w), s.EnglishMessage), s.CircleName, toVerificationWords(s.VerificationWords), s.TranslateProblems(w)}
 }
 
-// KeeperCredentials is the person who keeps the box that is being set up.
+// KeeperCredentials describes the keeper of the box that is being set up.
 type KeeperCredentials struct {
 	Login    string `json:"login"`
 	FullName string `json:"fullName,omitempty"`
 	Password string `json:"password"`
 }
 
-// CreateCircleRequest is a circle to begin.
+// CreateCircleRequest is a request to create a new circle.
 type CreateCircleRequest struct {
 	Circle string            `json:"circle"`
 	House  string            `json:"house"`
@@ -75,172 +94,178 @@ type CreateCircleRequest struct {
 	Keeper KeeperCredentials `json:"keeper"`
 }
 
-// JoinRequest is a circle to enter.
+// JoinRequest is a request to join an existing circle.
 type JoinRequest struct {
 	Ticket string `json:"ticket"`
 	House  string `json:"house"`
-	// SameHouse says that House is a house of the circle, where the box stands too.
+	// SameHouse reports that House is an existing house of the circle and that the box is located
+	// there too.
 	SameHouse bool   `json:"sameHouse,omitempty"`
 	Box       string `json:"box"`
-	// Keeper is new in the circle, or an account of it with its password.
+	// Keeper is either a new user or an existing account of the circle with its password.
 	Keeper KeeperCredentials `json:"keeper"`
 }
 
-// JoinProgress is one line of what Join tells while it waits.
+// JoinProgress is one line of the progress stream of [Client.JoinCircle].
 type JoinProgress struct {
-	Stage             string             `json:"stage,omitempty"`   // "connecting", "waiting", "admitted"
-	LastConnectError  string             `json:"trouble,omitempty"` // why the last try to connect failed
+	Stage             string             `json:"stage,omitempty"`   // "connecting", "waiting" or "admitted"
+	LastConnectError  string             `json:"trouble,omitempty"` // why the last connection attempt failed
 	Circle            string             `json:"circle,omitempty"`
 	Inviter           string             `json:"inviter,omitempty"` // name of the inviting box
 	VerificationWords []VerificationWord `json:"words,omitempty"`
-	// What the circle is like, once the inviting box has answered.
+	// The next three fields describe the circle. They are set once the inviting box has responded.
 	Houses           []string `json:"houses,omitempty"`
-	Keepers          []string `json:"keepers,omitempty"` // login names of those who keep a box
-	KeeperHasAccount bool     `json:"known,omitempty"`   // the keeper's account is one of the circle
-	Error            *Error   `json:"error,omitempty"`   // it did not work; the last line
-	Done             bool     `json:"done,omitempty"`    // it worked; the last line
+	Keepers          []string `json:"keepers,omitempty"` // login names of the users who keep a box
+	KeeperHasAccount bool     `json:"known,omitempty"`   // the keeper already has an account in the circle
+	Error            *Error   `json:"error,omitempty"`   // set on the last line if joining failed
+	Done             bool     `json:"done,omitempty"`    // set on the last line if joining succeeded
 }
 
-// The stages of a Step.
+// The values of the Stage field of [JoinProgress].
 const (
 	StageConnecting = "connecting"
 	StageWaiting    = "waiting"
 	StageAdmitted   = "admitted"
 )
 
-// ToggleRequest is a setting that is on or off.
+// ToggleRequest is a request to turn a setting on or off.
 type ToggleRequest struct {
 	On bool `json:"on"`
 }
 
-// VerificationWord is one of the four that both sides of a pairing show.
+// VerificationWord is one of the four words that both sides display during pairing, so that users
+// can compare them.
 type VerificationWord struct {
 	Picture string `json:"picture"`
 	Text    string `json:"text"`
 }
 
-// InviteBoxRequest asks for a ticket.
+// InviteBoxRequest is a request for a ticket.
 type InviteBoxRequest struct {
-	AutoApprove     bool  `json:"waived,omitempty"`  // let the box in without asking anybody
-	LifetimeSeconds int64 `json:"seconds,omitempty"` // life; zero is ten minutes
+	AutoApprove     bool  `json:"waived,omitempty"`  // admit the box without asking anyone
+	LifetimeSeconds int64 `json:"seconds,omitempty"` // ticket lifetime; zero means ten minutes
 }
 
-// Ticket is an invite for one box. It holds the secret: it is shown, never logged.
+// Ticket is an invitation for one box. It contains the secret, so it may be displayed but must
+// never be logged.
 type Ticket struct {
 	ID          string    `json:"id"`
 	Text        string    `json:"ticket"`
 	Link        string    `json:"link"`
 	Expires     time.Time `json:"expires"`
-	VersionHint string    `json:"image,omitempty"` // a sentence: which redhen the new box is to have; empty: any
+	VersionHint string    `json:"image,omitempty"` // a sentence on the redhen version that the new box needs; empty if any
 }
 
-// InviteUserRequest asks for an invitation of a person without a box.
+// InviteUserRequest is a request to invite a user who has no box.
 type InviteUserRequest struct {
-	Login    string `json:"login,omitempty"` // a proposal
+	Login    string `json:"login,omitempty"` // suggested login name
 	FullName string `json:"fullName,omitempty"`
 }
 
-// UserInvitation lets one person make an account.
+// UserInvitation allows one user to create an account.
 type UserInvitation struct {
 	Code    string    `json:"code"`
 	Expires time.Time `json:"expires"`
 }
 
-// InviteList are the open tickets and who came with them.
+// InviteList lists the tickets that this box issued and the boxes that are waiting for approval.
 type InviteList struct {
 	PendingBoxes []PendingBox   `json:"waiting"`
 	Tickets      []IssuedTicket `json:"tickets"`
-	// OutdatedBoxes tells of boxes that came with a ticket, and were too old.
+	// OutdatedBoxes describes the boxes that presented a ticket but whose software was too old.
 	OutdatedBoxes []status.Fault `json:"outdated,omitempty"`
 }
 
-// PendingBox is a box that waits for somebody to let it in.
+// PendingBox is a box that is waiting for someone to admit it to the circle.
 type PendingBox struct {
 	Box               string             `json:"box"`
 	ID                ident.BoxID        `json:"id"`
 	House             string             `json:"house"`
 	Keeper            string             `json:"keeper"`
 	Ticket            string             `json:"ticket"`
-	IsGift            bool               `json:"gift,omitempty"` // kept by the giver until Keeper takes it
+	IsGift            bool               `json:"gift,omitempty"` // the giver is the keeper until Keeper receives the box
 	VerificationWords []VerificationWord `json:"words"`
 	WaitingSince      time.Time          `json:"since"`
-	// KeeperHasAccount says that the keeper is in the circle already and gave the right password,
-	// SameHouse that the house has a box of the circle already.
+	// KeeperHasAccount reports that the keeper already has an account in the circle and gave the
+	// correct password. SameHouse reports that the house already has a box of the circle.
 	KeeperHasAccount bool `json:"known,omitempty"`
 	SameHouse        bool `json:"sameHouse,omitempty"`
-	// IsRejoining says that the box was in the circle, was given up, and asks to come home.
+	// IsRejoining reports that the box was removed from the circle and is asking to rejoin.
 	IsRejoining bool `json:"back,omitempty"`
-	// NeedsUpdate says that it has to be updated before it can.
+	// NeedsUpdate reports that the box must be updated before it can rejoin.
 	NeedsUpdate bool `json:"tooOld,omitempty"`
 }
 
-// IssuedTicket is a ticket that this box made.
+// IssuedTicket describes a ticket that this box issued.
 type IssuedTicket struct {
 	ID             string    `json:"id"`
-	State          string    `json:"state"` // "open", "used", "revoked", "burnt", "expired"
+	State          string    `json:"state"` // "open", "used", "revoked", "burnt" or "expired"
 	CreatedAt      time.Time `json:"made"`
 	Expires        time.Time `json:"expires"`
 	AutoApprove    bool      `json:"waived,omitempty"`
-	FailedAttempts int       `json:"wrong,omitempty"` // wrong tries
-	GiftHouse      string    `json:"gift,omitempty"`  // house of the box that it was put onto a card for
+	FailedAttempts int       `json:"wrong,omitempty"` // attempts with a wrong secret
+	GiftHouse      string    `json:"gift,omitempty"`  // house of the gift box whose SD card holds the ticket
 }
 
-// Account is a person of the circle.
+// Account describes a user of the circle.
 type Account struct {
 	Login            string          `json:"login"`
 	ID               ident.AccountID `json:"id"`
 	FullName         string          `json:"fullName,omitempty"`
 	Space            string          `json:"space,omitempty"`
-	Boxes            []string        `json:"boxes,omitempty"` // that the person keeps
+	Boxes            []string        `json:"boxes,omitempty"` // names of the boxes that the user keeps
 	AppPasswordCount int             `json:"devices"`
 	Created          time.Time       `json:"created"`
 }
 
-// AddAccountRequest is a person to be added.
+// AddAccountRequest is a request to add a user.
 type AddAccountRequest struct {
 	Login    string `json:"login"`
 	FullName string `json:"fullName,omitempty"`
 	Password string `json:"password"`
 }
 
-// SetPasswordRequest sets a password. Old is needed by a keeper who wants to keep the
-// right to sign: without it the password is set by presence at this box.
+// SetPasswordRequest is a request to set a password. A keeper must provide the old password to
+// retain the right to sign. Without the old password, the reset is authorized by local access to
+// this box.
 type SetPasswordRequest struct {
 	OldPassword string `json:"old,omitempty"`
 	Password    string `json:"password"`
 }
 
-// AppPassword is a password of its own for one program or machine.
+// AppPassword is a separate password for one client or machine.
 type AppPassword struct {
 	ID       string    `json:"id"`
 	Label    string    `json:"label"`
 	Created  time.Time `json:"created"`
-	Password string    `json:"password,omitempty"` // only once, when it is made
+	Password string    `json:"password,omitempty"` // returned only once, on creation
 }
 
-// DeclareLostRequest says that a box is lost for good, or stolen, in the name of a keeper.
+// DeclareLostRequest is a keeper's declaration that a box is permanently lost or stolen.
 type DeclareLostRequest struct {
 	Box         string `json:"box"`
 	Replacement string `json:"replacement,omitempty"`
-	Stolen      bool   `json:"stolen,omitempty"` // it is in wrong hands, and is never let in again
+	Stolen      bool   `json:"stolen,omitempty"` // the box is in the wrong hands and is never readmitted
 	Keeper      string `json:"keeper"`
 	Password    string `json:"password"`
-	Confirm     string `json:"confirm"` // the name of the box's house, as typed
+	Confirm     string `json:"confirm"` // name of the box's house, as typed by the user
 }
 
-// ChooseSideRequest picks the side that goes on, where two went on alone, by one of its houses.
+// ChooseSideRequest selects the side that continues for both after two parts of the circle
+// continued independently. The side is identified by one of its houses.
 type ChooseSideRequest struct {
 	House    string `json:"house"`
 	Keeper   string `json:"keeper"`
 	Password string `json:"password"`
 }
 
-// SignatureResult is what became of Gone.
+// SignatureResult is the result of a request that several keepers may have to sign, such as a
+// [DeclareLostRequest].
 type SignatureResult struct {
-	SignaturesNeeded int `json:"more"` // keepers who must say the same before it counts
+	SignaturesNeeded int `json:"more"` // keepers who must still sign before it takes effect
 }
 
-// Space is a space of the circle.
+// Space describes a space of the circle.
 type Space struct {
 	Name   string `json:"name"`
 	Title  string `json:"title,omitempty"`
@@ -249,7 +274,7 @@ type Space struct {
 	IsSite bool   `json:"site,omitempty"`
 }
 
-// FileEntry is a file or directory of a space.
+// FileEntry describes a file or directory in a space.
 type FileEntry struct {
 	Path    string    `json:"path"`
 	Name    string    `json:"name"`

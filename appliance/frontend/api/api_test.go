@@ -23,7 +23,8 @@ import (
 
 const testPassword = "a good enough password"
 
-// runBox runs a box in this process until the test ends, and returns its directory.
+// runBox runs a box in this process until the test ends. It returns the state directory and a
+// client.
 func runBox(t *testing.T) (dir string, client *api.Client) {
 	t.Helper()
 	dir = t.TempDir()
@@ -43,6 +44,7 @@ func runBox(t *testing.T) (dir string, client *api.Client) {
 	return dir, api.NewClient(dir)
 }
 
+// runBoxWithCircle is like runBox but also creates a circle on the box.
 func runBoxWithCircle(t *testing.T) (dir string, client *api.Client) {
 	t.Helper()
 	dir, client = runBox(t)
@@ -55,7 +57,8 @@ func runBoxWithCircle(t *testing.T) (dir string, client *api.Client) {
 	return dir, client
 }
 
-// assertAPIError checks that an error has a code and a sentence.
+// assertAPIError checks that err is an API error with the given code and a complete sentence as its
+// message.
 func assertAPIError(t *testing.T, what string, err error, code string) {
 	t.Helper()
 	e, ok := errors.AsType[*api.Error](err)
@@ -76,13 +79,13 @@ func TestClient_ReportsBoxNotRunning(t *testing.T) {
 	}
 }
 
-// The kernel takes 107 bytes; people have longer folders.
+// The kernel limits socket paths to 107 bytes, but users have longer directory paths.
 func TestListen_LongDirectoryPath(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), strings.Repeat("x", 100), strings.Repeat("y", 100))
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	for range 2 { // the second finds the socket that the first left
+	for range 2 { // the second round finds the socket that the first left behind
 		l, err := api.Listen(dir)
 		if err != nil {
 			t.Fatal(err)
@@ -201,7 +204,8 @@ func TestAPI_MissingSpaceOrFile(t *testing.T) {
 	assertAPIError(t, "no such file", c.DownloadFile(t.Context(), "anna", "/x", io.Discard), api.CodeFileError)
 }
 
-// What no client of ours sends is refused in words, and bounded.
+// TestAPI_RejectsBadRequests checks that requests that our client would never send are rejected
+// with a message, and that their size is limited.
 func TestAPI_RejectsBadRequests(t *testing.T) {
 	dir, _ := runBox(t)
 	huge, err := json.Marshal(api.CreateCircleRequest{Circle: strings.Repeat("x", 100<<10)})
@@ -230,7 +234,7 @@ func TestAPI_RejectsBadRequests(t *testing.T) {
 	}
 }
 
-// sendRawRequest sends a request as no client of ours does.
+// sendRawRequest sends an arbitrary request to the socket without going through the API client.
 func sendRawRequest(t *testing.T, dir, method, path string, body []byte) (int, string) {
 	t.Helper()
 	h := http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
@@ -252,7 +256,8 @@ func sendRawRequest(t *testing.T, dir, method, path string, body []byte) (int, s
 	return resp.StatusCode, string(b)
 }
 
-// A box that ends in the middle of an answer is told from one that says no.
+// TestClient_DetectsInterruptedResponse checks that the client distinguishes a box that exits
+// during a response from a box that rejects the request.
 func TestClient_DetectsInterruptedResponse(t *testing.T) {
 	dir := t.TempDir()
 	l, err := api.Listen(dir)

@@ -13,7 +13,8 @@ import (
 	"redhen/provision/pair"
 )
 
-// MergeRequest is a keeper's word that the circle joins another one: that of Ticket, or the one that it has asked already.
+// MergeRequest is a keeper's signed approval for this circle to merge into another one. The other
+// circle is the one that issued Ticket, or the one to which this circle has already applied.
 type MergeRequest struct {
 	Ticket       string         `json:"ticket,omitempty"`
 	TargetCircle ident.CircleID `json:"into,omitempty"`
@@ -21,21 +22,23 @@ type MergeRequest struct {
 	Password     string         `json:"password,omitempty"`
 }
 
-// MergeStatus says how far this circle is on its way into another, and which circles ask to come.
+// MergeStatus describes the progress of this circle's merge into another circle, and lists the
+// circles that have applied to merge into this one.
 type MergeStatus struct {
 	Stage        circlemerge.Stage `json:"stage,omitempty"`
 	TargetCircle ident.CircleID    `json:"into,omitempty"`
-	// Messages is a heading and sentences; Words are those that the inviter shows.
+	// Messages holds a heading followed by sentences. VerificationWords are the words that the
+	// inviter displays.
 	Messages          []string                 `json:"told,omitempty"`
 	VerificationWords []VerificationWord       `json:"words,omitempty"`
-	Preview           *circlemerge.PreviewText `json:"brief,omitempty"` // while keepers have to agree
+	Preview           *circlemerge.PreviewText `json:"brief,omitempty"` // set while keepers still have to agree
 	Applicants        []MergeApplicant         `json:"suitors,omitempty"`
 }
 
-// MergeApplicant is a circle that asks to come.
+// MergeApplicant is a circle that has applied to merge into this one.
 type MergeApplicant struct {
 	Circle            string             `json:"circle"`
-	Box               ident.BoxID        `json:"box"` // asks for it
+	Box               ident.BoxID        `json:"box"` // the box that applies on the circle's behalf
 	Messages          []string           `json:"told"`
 	VerificationWords []VerificationWord `json:"words"`
 }
@@ -119,7 +122,8 @@ func (s *server) handleCancelMerge(r *http.Request) (any, error) {
 	return nil, s.Merges.Cancel(r.Context(), keeper)
 }
 
-// handleDecideApplicant answers the one circle of a name, or that for which the box of an ID asks.
+// handleDecideApplicant accepts or rejects one applicant. The applicant is identified by the name
+// of its circle or by the ID of the box that applies.
 func (s *server) handleDecideApplicant(r *http.Request) (any, error) {
 	name := r.PathValue("circle")
 	matches := slices.DeleteFunc(s.Merges.Applicants(), func(c circlemerge.Applicant) bool { return c.CircleName != name && string(c.Box) != name })
@@ -136,27 +140,30 @@ func (s *server) handleDecideApplicant(r *http.Request) (any, error) {
 	return nil, err
 }
 
-// MergeStatus asks how far the circle is on its way into another, and which circles ask to come.
+// MergeStatus returns the progress of this circle's merge into another circle, and the circles that
+// have applied to merge into this one.
 func (c *Client) MergeStatus(ctx context.Context) (MergeStatus, error) {
 	return fetchJSON[MergeStatus](ctx, c, "GET", "/v1/marriage", nil)
 }
 
-// PreviewMerge asks what would happen if the circle joined that of a ticket. Nothing is changed.
+// PreviewMerge describes what would happen if the circle merged into the circle that issued the
+// ticket. It changes nothing.
 func (c *Client) PreviewMerge(ctx context.Context, ticket string) (circlemerge.PreviewText, error) {
 	return fetchJSON[circlemerge.PreviewText](ctx, c, "POST", "/v1/marriage/look", MergeRequest{Ticket: ticket})
 }
 
-// SignMerge gives a keeper's word.
+// SignMerge submits a keeper's signed approval of a merge.
 func (c *Client) SignMerge(ctx context.Context, m MergeRequest) error {
 	return c.call(ctx, "POST", "/v1/marriage", m, nil)
 }
 
-// CancelMerge says no in the name of this box's keeper.
+// CancelMerge rejects the pending merge on behalf of this box's keeper.
 func (c *Client) CancelMerge(ctx context.Context) error {
 	return c.call(ctx, "DELETE", "/v1/marriage", nil, nil)
 }
 
-// DecideApplicant lets a circle come, or does not; it is named by its name, or by the ID of the box that asks.
+// DecideApplicant accepts or rejects a circle that has applied to merge. The circle is identified
+// by its name or by the ID of the box that applies.
 func (c *Client) DecideApplicant(ctx context.Context, circle string, accept bool) error {
 	method := http.MethodDelete
 	if accept {

@@ -10,35 +10,38 @@ import (
 	"redhen/provision/ident"
 )
 
-// SplitRequest is a keeper's word about boxes that go their own way.
+// SplitRequest is a keeper's request concerning a circle split, in which the listed boxes leave to
+// form their own circle.
 type SplitRequest struct {
 	Boxes    []string `json:"boxes"`
 	Keeper   string   `json:"keeper"`
-	Password string   `json:"password,omitempty"` // only to sign
-	// AllowOneSided: also where somebody's files would be on one side only.
+	Password string   `json:"password,omitempty"` // needed only for signing
+	// AllowOneSided allows the split even if some user's files would end up on only one side.
 	AllowOneSided bool `json:"anyway,omitempty"`
 }
 
-// SplitPreview is what a keeper should know before, in sentences.
+// SplitPreview holds, as sentences, what a keeper should know before signing a circle split.
 type SplitPreview struct {
 	LeavingMessage string   `json:"going"`
 	StayingMessage string   `json:"staying"`
 	CopyMessages   []string `json:"copies"`
-	// HasOneSidedFiles says that somebody's files would be on one side only.
+	// HasOneSidedFiles reports that some user's files would end up on only one side.
 	HasOneSidedFiles bool   `json:"lopsided"`
 	SignersMessage   string `json:"signs"`
 }
 
-// RecreateCircleRequest has a box that is out go on as a circle of its own.
+// RecreateCircleRequest asks a box that is no longer a member of its circle to continue as a circle
+// of its own.
 type RecreateCircleRequest struct {
 	Name     string `json:"name"`
 	Keeper   string `json:"keeper"`
 	Password string `json:"password"`
-	// ExcludeOtherBoxes: without the boxes that parted together with it.
+	// ExcludeOtherBoxes excludes the other boxes that split off together with this box.
 	ExcludeOtherBoxes bool `json:"alone,omitempty"`
 }
 
-// RecreateCircleResult says in which circle it goes on; Moves, that another box had begun that one.
+// RecreateCircleResult names the circle in which the box continues. JoinsExisting reports that
+// another box had already created that circle.
 type RecreateCircleResult struct {
 	Circle        string `json:"circle"`
 	JoinsExisting bool   `json:"moves,omitempty"`
@@ -56,6 +59,7 @@ func (s *server) registerSplitRoutes(handle func(string, func(*http.Request) (an
 	handle("POST /v1/refound", s.handleRecreateCircle)
 }
 
+// splitHandler returns a handler that decodes a SplitRequest, looks up its keeper and calls do.
 func (s *server) splitHandler(do func(context.Context, SplitRequest, ident.AccountID) (any, error)) func(*http.Request) (any, error) {
 	return func(r *http.Request) (any, error) {
 		var p SplitRequest
@@ -71,6 +75,8 @@ func (s *server) splitHandler(do func(context.Context, SplitRequest, ident.Accou
 	}
 }
 
+// toSplitAPIError converts a refusal of package circlesplit to an Error. It returns other errors
+// unchanged.
 func toSplitAPIError(err error) error {
 	if refusal, ok := errors.AsType[*circlesplit.RefusedError](err); ok {
 		return &Error{refusal.Code(), refusal.Error()}
@@ -119,27 +125,28 @@ func (s *server) handleRecreateCircle(r *http.Request) (any, error) {
 	return RecreateCircleResult{Circle: s.Circle.Roster().Name()}, nil
 }
 
-// SplitPreview asks what it means if boxes part.
+// PreviewSplit describes what would happen if the listed boxes split off.
 func (c *Client) PreviewSplit(ctx context.Context, p SplitRequest) (SplitPreview, error) {
 	return fetchJSON[SplitPreview](ctx, c, "POST", "/v1/part/look", p)
 }
 
-// SignSplit signs that they do.
+// SignSplit submits a keeper's signature for a circle split.
 func (c *Client) SignSplit(ctx context.Context, p SplitRequest) (circlesplit.SignResult, error) {
 	return fetchJSON[circlesplit.SignResult](ctx, c, "POST", "/v1/part", p)
 }
 
-// CopyBeforeSplit has everybody's files copied to both sides.
+// CopyBeforeSplit copies every user's files to both sides of a planned split.
 func (c *Client) CopyBeforeSplit(ctx context.Context, p SplitRequest) error {
 	return c.call(ctx, "POST", "/v1/part/copy", p, nil)
 }
 
-// WithdrawSplit takes a keeper's word back.
+// WithdrawSplit withdraws a keeper's signature for a circle split.
 func (c *Client) WithdrawSplit(ctx context.Context, p SplitRequest) error {
 	return c.call(ctx, "POST", "/v1/part/withdraw", p, nil)
 }
 
-// RecreateCircle has a box that is out go on as a circle of its own.
+// RecreateCircle makes a box that is no longer a member of its circle continue as a circle of its
+// own.
 func (c *Client) RecreateCircle(ctx context.Context, req RecreateCircleRequest) (RecreateCircleResult, error) {
 	return fetchJSON[RecreateCircleResult](ctx, c, "POST", "/v1/refound", req)
 }

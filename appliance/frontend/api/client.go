@@ -17,17 +17,18 @@ import (
 	"redhen/appliance/health/status"
 )
 
-// maxResponseBytes bounds an answer that is no file, in bytes.
+// maxResponseBytes is the maximum size in bytes of a response that is not a file.
 const maxResponseBytes = 64 << 20
 
-// Client talks to the box that runs on a state directory. Its errors are of type
-// *Error, or the context's. It is safe for concurrent use.
+// Client is a client for the box that runs on a state directory. Its errors are of type [*Error] or
+// come from the context. It is safe for concurrent use.
 type Client struct {
 	stateDir   string
 	httpClient *http.Client
 }
 
-// NewClient returns a Client; it connects with the first request.
+// NewClient returns a client for the box that runs on dir. It does not connect until the first
+// request.
 func NewClient(dir string) *Client {
 	if abs, err := filepath.Abs(dir); err == nil {
 		dir = abs
@@ -39,7 +40,8 @@ func NewClient(dir string) *Client {
 	}}}
 }
 
-// sendJSON sends a request; the caller closes the body of the answer, which is a good one.
+// sendJSON sends a request with in as its JSON body. It returns a response only for status 200. The
+// caller must close the response body.
 func (c *Client) sendJSON(ctx context.Context, method, path string, in any) (*http.Response, error) {
 	var body io.Reader
 	if in != nil {
@@ -56,7 +58,7 @@ func (c *Client) sendJSON(ctx context.Context, method, path string, in any) (*ht
 	return c.sendRequest(req)
 }
 
-// sendRequest is do for a request that is made already.
+// sendRequest is like sendJSON for a request that has already been built.
 func (c *Client) sendRequest(req *http.Request) (*http.Response, error) {
 	resp, err := c.httpClient.Do(req)
 	if err != nil {
@@ -73,7 +75,8 @@ func (c *Client) sendRequest(req *http.Request) (*http.Response, error) {
 	return nil, &apiErr
 }
 
-// connectionError tells a box that does not run from one that ended on the way.
+// connectionError returns the error for a request that got no response. It distinguishes a box that
+// is not running from a box that exited during the request.
 func (c *Client) connectionError(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -87,7 +90,7 @@ func (c *Client) connectionError(ctx context.Context, err error) error {
 	return &Error{CodeInterrupted, "The box ended before it answered. What was asked may have been done or not. Start it again, look at redhen status, then try again."}
 }
 
-// call sends a request and reads the answer into out, which may be nil.
+// call sends a request and decodes the JSON response into out, which may be nil.
 func (c *Client) call(ctx context.Context, method, path string, in, out any) error {
 	resp, err := c.sendJSON(ctx, method, path, in)
 	if err != nil {
@@ -103,115 +106,116 @@ func (c *Client) call(ctx context.Context, method, path string, in, out any) err
 	return nil
 }
 
-// fetchJSON asks and returns the answer.
+// fetchJSON sends a request and returns the decoded JSON response.
 func fetchJSON[T any](ctx context.Context, c *Client, method, path string, in any) (out T, err error) {
 	err = c.call(ctx, method, path, in, &out)
 	return out, err
 }
 
-// BoxInfo asks the box who it is.
+// BoxInfo returns the box's description of itself.
 func (c *Client) BoxInfo(ctx context.Context) (BoxInfo, error) {
 	return fetchJSON[BoxInfo](ctx, c, "GET", "/v1/box", nil)
 }
 
-// Status asks how the circle is.
+// Status returns the status of the circle.
 func (c *Client) Status(ctx context.Context) (status.Report, error) {
 	return fetchJSON[status.Report](ctx, c, "GET", "/v1/status", nil)
 }
 
-// SetPublicDHT lets strangers help boxes to find each other, or not.
+// SetPublicDHT sets whether boxes may use public DHT peers to find each other.
 func (c *Client) SetPublicDHT(ctx context.Context, on bool) error {
 	_, err := fetchJSON[struct{}](ctx, c, "PUT", "/v1/strangers", ToggleRequest{on})
 	return err
 }
 
-// EventLog asks for the newest lines of the diary.
+// EventLog returns up to limit of the most recent events in the event log.
 func (c *Client) EventLog(ctx context.Context, limit int) ([]status.EventLine, error) {
 	return fetchJSON[[]status.EventLine](ctx, c, "GET", fmt.Sprintf("/v1/diary?limit=%d", limit), nil)
 }
 
-// CreateCircle begins a circle on a fresh box.
+// CreateCircle creates a circle on a new box.
 func (c *Client) CreateCircle(ctx context.Context, f CreateCircleRequest) error {
 	return c.call(ctx, "POST", "/v1/found", f, nil)
 }
 
-// JoinCircle brings a fresh box into a circle; tell hears of each step.
+// JoinCircle makes a new box join a circle. It calls onProgress with each update.
 func (c *Client) JoinCircle(ctx context.Context, j JoinRequest, onProgress func(JoinProgress)) error {
 	_, err := callWithProgress(ctx, c, "/v1/join", j, onProgress)
 	return err
 }
 
-// InviteBox makes a ticket for one box.
+// InviteBox creates a ticket for one box.
 func (c *Client) InviteBox(ctx context.Context, req InviteBoxRequest) (Ticket, error) {
 	return fetchJSON[Ticket](ctx, c, "POST", "/v1/invites/box", req)
 }
 
-// InviteAccount invites a person.
+// InviteAccount creates an invitation for a user.
 func (c *Client) InviteAccount(ctx context.Context, req InviteUserRequest) (UserInvitation, error) {
 	return fetchJSON[UserInvitation](ctx, c, "POST", "/v1/invites/account", req)
 }
 
-// Invites lists tickets, and the boxes that wait.
+// Invites lists the issued tickets and the boxes that are waiting for approval.
 func (c *Client) Invites(ctx context.Context) (InviteList, error) {
 	return fetchJSON[InviteList](ctx, c, "GET", "/v1/invites", nil)
 }
 
-// ApproveBox lets a waiting box in, by its name or ID.
+// ApproveBox admits a waiting box, which is identified by its name or ID.
 func (c *Client) ApproveBox(ctx context.Context, box string) error {
 	return c.call(ctx, "POST", "/v1/waiting/"+url.PathEscape(box), nil, nil)
 }
 
-// RejectBox refuses a waiting box.
+// RejectBox rejects a waiting box.
 func (c *Client) RejectBox(ctx context.Context, box string) error {
 	return c.call(ctx, "DELETE", "/v1/waiting/"+url.PathEscape(box), nil, nil)
 }
 
-// RevokeTicket takes a ticket back, by its ID.
+// RevokeTicket revokes the ticket with the given ID.
 func (c *Client) RevokeTicket(ctx context.Context, ticket string) error {
 	return c.call(ctx, "DELETE", "/v1/invites/"+url.PathEscape(ticket), nil, nil)
 }
 
-// DeclareLost says that a box is lost for good, replaced, or stolen.
+// DeclareLost declares that a box is permanently lost, replaced, or stolen.
 func (c *Client) DeclareLost(ctx context.Context, g DeclareLostRequest) (SignatureResult, error) {
 	return fetchJSON[SignatureResult](ctx, c, "POST", "/v1/gone", g)
 }
 
-// ChooseSide picks the side that goes on, where two went on alone.
+// ChooseSide selects the side that continues for both after two parts of the circle continued
+// independently.
 func (c *Client) ChooseSide(ctx context.Context, k ChooseSideRequest) error {
 	return c.call(ctx, "POST", "/v1/keep", k, nil)
 }
 
-// Accounts lists the people of the circle.
+// Accounts lists the users of the circle.
 func (c *Client) Accounts(ctx context.Context) ([]Account, error) {
 	return fetchJSON[[]Account](ctx, c, "GET", "/v1/accounts", nil)
 }
 
-// AddAccount adds a person, with a space of their own.
+// AddAccount adds a user and creates a space for that user.
 func (c *Client) AddAccount(ctx context.Context, n AddAccountRequest) (Account, error) {
 	return fetchJSON[Account](ctx, c, "POST", "/v1/accounts", n)
 }
 
-// RemoveAccount removes a person; the space stays.
+// RemoveAccount removes a user. The user's space is retained.
 func (c *Client) RemoveAccount(ctx context.Context, login string) error {
 	return c.call(ctx, "DELETE", "/v1/accounts/"+url.PathEscape(login), nil, nil)
 }
 
-// SetPassword sets a person's password.
+// SetPassword sets a user's password.
 func (c *Client) SetPassword(ctx context.Context, login string, p SetPasswordRequest) error {
 	return c.call(ctx, "PUT", "/v1/accounts/"+url.PathEscape(login)+"/password", p, nil)
 }
 
-// AppPasswords lists the device passwords of a person.
+// AppPasswords lists the app passwords of a user.
 func (c *Client) AppPasswords(ctx context.Context, login string) ([]AppPassword, error) {
 	return fetchJSON[[]AppPassword](ctx, c, "GET", "/v1/accounts/"+url.PathEscape(login)+"/devices", nil)
 }
 
-// AddAppPassword draws a device password.
+// AddAppPassword generates a random app password for a user.
 func (c *Client) AddAppPassword(ctx context.Context, login, label string) (AppPassword, error) {
 	return fetchJSON[AppPassword](ctx, c, "POST", "/v1/accounts/"+url.PathEscape(login)+"/devices", AppPassword{Label: label})
 }
 
-// RemoveAppPassword takes a device password away.
+// RemoveAppPassword revokes an app password.
 func (c *Client) RemoveAppPassword(ctx context.Context, login, id string) error {
 	return c.call(ctx, "DELETE", "/v1/accounts/"+url.PathEscape(login)+"/devices/"+url.PathEscape(id), nil, nil)
 }
@@ -221,12 +225,13 @@ func (c *Client) Spaces(ctx context.Context) ([]Space, error) {
 	return fetchJSON[[]Space](ctx, c, "GET", "/v1/spaces", nil)
 }
 
-// ListDir lists a directory of a space. Like Get it waits for no box that is away.
+// ListDir lists a directory of a space. Like [Client.DownloadFile], it does not wait for boxes that
+// are offline.
 func (c *Client) ListDir(ctx context.Context, space, path string) ([]FileEntry, error) {
 	return fetchJSON[[]FileEntry](ctx, c, "GET", "/v1/spaces/"+url.PathEscape(space)+"/tree?haste=1&path="+url.QueryEscape(path), nil)
 }
 
-// DownloadFile writes the newest version of a file to w.
+// DownloadFile writes the latest version of a file to w.
 func (c *Client) DownloadFile(ctx context.Context, space, path string, w io.Writer) error {
 	resp, err := c.sendJSON(ctx, "GET", "/v1/spaces/"+url.PathEscape(space)+"/file?haste=1&path="+url.QueryEscape(path), nil)
 	if err != nil {
@@ -242,7 +247,8 @@ func (c *Client) DownloadFile(ctx context.Context, space, path string, w io.Writ
 	return nil
 }
 
-// errorRecordingReader remembers the error of reading, to tell it from one of writing.
+// errorRecordingReader records read errors, so that the caller of io.Copy can tell them from write
+// errors.
 type errorRecordingReader struct {
 	r   io.Reader
 	err error

@@ -9,28 +9,29 @@ import (
 	"redhen/images/disk/flash"
 )
 
-// DataDiskManager has a box keep its data on a disk that lasts longer than its card. Choose
-// erases the disk, once its name was typed, and the box restarts and moves there.
+// DataDiskManager moves the data of a box to a disk that lasts longer than its SD card. Choosing a
+// disk erases it, provided that the user has typed its name. The box then restarts and moves its
+// data there.
 type DataDiskManager interface {
 	Candidates() []datadisk.Candidate
 	FormatAndAssign(ctx context.Context, device, typed string) (datadisk.Candidate, error)
 }
 
-// DataDisk is a disk that could keep the data of a box.
+// DataDisk describes a disk that could hold the data of a box.
 type DataDisk struct {
 	Device         string `json:"device"`
-	Name           string `json:"name"` // is typed to have it erased
+	Name           string `json:"name"` // the user types it to confirm erasing the disk
 	Description    string `json:"words"`
-	MayHoldBoxData bool   `json:"box,omitempty"` // it may hold the files of a box, which are lost when it is erased
+	MayHoldBoxData bool   `json:"box,omitempty"` // may hold a box's files, which erasing destroys
 }
 
-// ChooseDiskRequest has a box move what it keeps to a disk.
+// ChooseDiskRequest is a request to move the data of a box to a disk.
 type ChooseDiskRequest struct {
 	Device    string `json:"device"`
-	TypedName string `json:"typed"` // the name of the disk, as typed
+	TypedName string `json:"typed"` // name of the disk, as typed by the user
 }
 
-// CodeDataDisk is the code of errors about the data disk.
+// CodeDataDisk is the error code for problems with the data disk.
 const CodeDataDisk = "disk"
 
 func (s *server) handleListDataDisks(*http.Request) (any, error) {
@@ -67,13 +68,13 @@ func dataDiskFromTarget(t datadisk.Candidate) DataDisk {
 	return DataDisk{t.Device, t.Name, t.Description, t.HasDataPartition}
 }
 
-// DataDiskManager lists the disks that could keep the box's data.
+// DataDisks lists the disks that could hold the box's data.
 func (c *Client) DataDisks(ctx context.Context) ([]DataDisk, error) {
 	return fetchJSON[[]DataDisk](ctx, c, "GET", "/v1/disks", nil)
 }
 
-// ChooseDisk has the box erase a disk, restart, and move what it keeps there; the first
-// takes minutes.
+// ChooseDisk makes the box erase a disk, restart, and move its data to that disk. Erasing takes
+// several minutes.
 func (c *Client) ChooseDisk(ctx context.Context, o ChooseDiskRequest) (DataDisk, error) {
 	return fetchJSON[DataDisk](ctx, c, "POST", "/v1/disks", o)
 }

@@ -17,16 +17,17 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// DegradedAPI is the interface of a box that cannot do its work: it says who it is, begins anew when it is told
-// to, and answers all else with the reason. All fields but Files are needed.
+// DegradedAPI is the API of a box that cannot operate. It describes the box and resets it on
+// request. It answers all other requests with the reason for the failure. All fields except FullAPI
+// are required.
 type DegradedAPI struct {
 	BoxInfo func() BoxInfo
 	Reset   func() error
-	FullAPI http.Handler // the whole interface, for a box whose files can still be read
+	FullAPI http.Handler // for a box whose files can still be read
 	Logger  *slog.Logger
 }
 
-// Handler returns it for one reason.
+// Handler returns the HTTP handler for a box that is degraded for the given reason.
 func (s DegradedAPI) Handler(reason degraded.Reason) http.Handler {
 	mux, srv := http.NewServeMux(), &server{Config{Logger: s.Logger}}
 	mux.HandleFunc("GET /v1/box", func(w http.ResponseWriter, _ *http.Request) { srv.writeResponse(w, s.BoxInfo(), nil) })
@@ -46,7 +47,7 @@ func (s DegradedAPI) Handler(reason degraded.Reason) http.Handler {
 	return mux
 }
 
-// DegradedError is what a person at a keyboard reads of a box that is stuck.
+// DegradedError returns the error that a command line user sees when the box is degraded.
 func DegradedError(reason degraded.Reason) *Error {
 	w := i18n.English()
 	text := reason.FullText(w)
@@ -62,16 +63,20 @@ func DegradedError(reason degraded.Reason) *Error {
 	return &Error{string(reason.Code), text}
 }
 
+// handleResetWhenHealthy rejects a reset request, because only a degraded box can be reset this
+// way.
 func handleResetWhenHealthy(*http.Request) (any, error) {
 	return nil, &Error{"not-stuck", i18n.English().Translate("stuck.command.not")}
 }
 
-// Reset has a box that is stuck set aside what it has, and begin as a new one.
+// Reset makes a degraded box set its data aside and start as a new box.
 func (c *Client) Reset(ctx context.Context) error { return c.call(ctx, "POST", "/v1/anew", nil, nil) }
 
-// A box that cannot make its socket has a notice instead: a socket without a file (unix(7)), named after the
-// state directory. Everybody on the machine can open or forge it, so nothing is ever sent to it, and it
-// tells a stuck.Reason alone.
+// A box that cannot create its API socket opens a notice socket instead. The notice socket is an
+// abstract socket (unix(7)) that is named after the state directory.
+//
+// Anyone on the machine can connect to the notice socket or impersonate it. Clients therefore never
+// send anything to it, and it reveals only a [degraded.Reason].
 
 func noticeSocketName(dir string) string {
 	if abs, err := filepath.Abs(dir); err == nil {
@@ -80,12 +85,13 @@ func noticeSocketName(dir string) string {
 	return fmt.Sprintf("@redhen-%x", sha256.Sum256([]byte(dir)))
 }
 
-// ListenDegradedNotice opens the notice of a state directory.
+// ListenDegradedNotice opens the notice socket of a state directory.
 func ListenDegradedNotice(dir string) (net.Listener, error) {
 	return net.Listen("unix", noticeSocketName(dir))
 }
 
-// ServeDegradedNotice tells the reason to all who come, until ctx ends.
+// ServeDegradedNotice sends the reason why the box is degraded to every client that connects, until
+// ctx is done.
 func ServeDegradedNotice(ctx context.Context, l net.Listener, reason func() degraded.Reason) {
 	defer context.AfterFunc(ctx, func() { l.Close() })()
 	for {
@@ -94,14 +100,15 @@ func ServeDegradedNotice(ctx context.Context, l net.Listener, reason func() degr
 			return
 		}
 		c.SetDeadline(time.Now().Add(noticeTimeout))
-		json.NewEncoder(c).Encode(reason()) // who has left needs no answer
+		json.NewEncoder(c).Encode(reason()) // an error means that the client has disconnected
 		c.Close()
 	}
 }
 
 const noticeTimeout = 5 * time.Second
 
-// readDegradedNotice returns what the notice of a state directory tells, if there is one.
+// readDegradedNotice returns the reason that the notice socket of a state directory reports. It
+// returns false if there is none.
 func readDegradedNotice(dir string) (reason degraded.Reason, ok bool) {
 	c, err := net.DialTimeout("unix", noticeSocketName(dir), noticeTimeout)
 	if err != nil {

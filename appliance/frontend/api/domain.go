@@ -9,30 +9,31 @@ import (
 	"redhen/appliance/public/domain"
 )
 
-// DomainStatus is the public name of the circle.
+// DomainStatus describes the public domain name of the circle.
 type DomainStatus struct {
-	Domain        string    `json:"domain,omitempty"` // empty: there is none
+	Domain        string    `json:"domain,omitempty"` // empty if the circle has none
 	Provider      string    `json:"provider,omitempty"`
 	Zone          string    `json:"zone,omitempty"`
 	Server        string    `json:"server,omitempty"`
 	KeyName       string    `json:"keyName,omitempty"`
 	Email         string    `json:"email,omitempty"`
 	CertAuthority string    `json:"authority,omitempty"`
-	HostNames     []string  `json:"names,omitempty"`   // all, the circle's first
-	ProblemCode   string    `json:"trouble,omitempty"` // see domain.Problem
-	CertExpiry    time.Time `json:"ends,omitzero"`     // of the certificate at this box; zero: it has none
-	// CertError says why none could be had last, for whoever set it up.
+	HostNames     []string  `json:"names,omitempty"`   // all host names, starting with the circle's
+	ProblemCode   string    `json:"trouble,omitempty"` // a [domain.Problem] code
+	CertExpiry    time.Time `json:"ends,omitzero"`     // expiry of this box's certificate; zero if it has none
+	// CertError explains why the last attempt to obtain a certificate failed. It is meant for
+	// whoever configured the domain.
 	CertError         string `json:"noCertificate,omitempty"`
-	ServesVisitors    bool   `json:"serves"` // this box serves visitors
-	HasPublicListener bool   `json:"door"`   // this box listens for visitors
+	ServesVisitors    bool   `json:"serves"` // this box serves visitors itself
+	HasPublicListener bool   `json:"door"`   // this box accepts connections from visitors
 }
 
-// DomainManager is what package appliance does about the public name.
+// DomainManager manages the circle's public domain name. Package appliance implements it.
 type DomainManager interface {
 	PublicName() (DomainStatus, error)
 	SetPublicName(ctx context.Context, s domain.Settings) error
 	RemovePublicName(ctx context.Context) error
-	// SetServeVisitors says whether this box serves visitors, or passes them on only.
+	// SetServeVisitors sets whether this box serves visitors itself or only forwards them.
 	SetServeVisitors(on bool) error
 }
 
@@ -59,22 +60,22 @@ func (s *server) registerDomainRoutes(handle func(string, func(*http.Request) (a
 	})
 }
 
-// DomainStatus asks for the circle's public name.
+// DomainStatus returns the status of the circle's public domain name.
 func (c *Client) DomainStatus(ctx context.Context) (DomainStatus, error) {
 	return fetchJSON[DomainStatus](ctx, c, "GET", "/v1/name", nil)
 }
 
-// SetDomain sets the circle's public name.
+// SetDomain sets the circle's public domain name.
 func (c *Client) SetDomain(ctx context.Context, s domain.Settings) error {
 	return c.call(ctx, "PUT", "/v1/name", s, nil)
 }
 
-// RemoveDomain ends the circle's public name.
+// RemoveDomain removes the circle's public domain name.
 func (c *Client) RemoveDomain(ctx context.Context) error {
 	return c.call(ctx, "DELETE", "/v1/name", nil, nil)
 }
 
-// SetServeVisitors says whether the box serves visitors, or passes them on only.
+// SetServeVisitors sets whether the box serves visitors itself or only forwards them.
 func (c *Client) SetServeVisitors(ctx context.Context, on bool) error {
 	return c.call(ctx, "PUT", "/v1/name/here", ToggleRequest{on}, nil)
 }

@@ -11,7 +11,7 @@ import (
 	"redhen/provision/wire"
 )
 
-// DrillRunner are the fire drills of the circle; *drill.Runner is one.
+// DrillRunner runs the fire drills of the circle. [drill.Runner] implements it.
 type DrillRunner interface {
 	Run(ctx context.Context, house, keeper, password string, onProgress func(drill.Progress)) (drill.Report, error)
 	LastReport() (drill.Report, bool)
@@ -20,33 +20,34 @@ type DrillRunner interface {
 
 var _ DrillRunner = (*drill.Runner)(nil)
 
-// DrillRequest has a house play dead, in the name of a keeper.
+// DrillRequest is a keeper's request to make a house simulate an outage.
 type DrillRequest struct {
 	House    string `json:"house"`
 	Keeper   string `json:"keeper"`
 	Password string `json:"password"`
 }
 
-// DrillProgress is one step of a drill; the last one has Report or Error.
+// DrillProgress is one line of the progress stream of a drill. The last line has Report or Error
+// set.
 type DrillProgress struct {
-	Stage     string          `json:"stage,omitempty"` // see the stages of package drill
+	Stage     string          `json:"stage,omitempty"` // one of the stages of package drill
 	BoxResult *DrillBoxResult `json:"proof,omitempty"`
 	Report    *DrillReport    `json:"report,omitempty"`
 	Error     *Error          `json:"error,omitempty"`
 }
 
-// DrillBoxResult is what one box showed while the house was silent.
+// DrillBoxResult is the result of the checks that one box ran while the house was silent.
 type DrillBoxResult struct {
 	Box             string  `json:"box"`
 	LoginOK         bool    `json:"login"`
 	ReadOK          bool    `json:"read"`
 	WriteOK         bool    `json:"write"`
-	Copies          int     `json:"kept"`    // houses
-	DurationSeconds float64 `json:"seconds"` // that all of it took
+	Copies          int     `json:"kept"`    // houses that had the test write when it was acknowledged
+	DurationSeconds float64 `json:"seconds"` // duration of all checks
 	FailureReason   string  `json:"why,omitempty"`
 }
 
-// DrillReport is what came of a drill.
+// DrillReport is the result of a drill.
 type DrillReport struct {
 	House          string           `json:"house"`
 	Keeper         string           `json:"keeper"`
@@ -57,10 +58,10 @@ type DrillReport struct {
 	Passed         bool             `json:"good"`
 	BoxResults     []DrillBoxResult `json:"proofs"`
 	Message        string           `json:"sentence"`
-	SignedReport   string           `json:"signed"` // the whole as it was signed, in base64
+	SignedReport   string           `json:"signed"` // the complete signed report, in base64
 }
 
-// DrillConsentRequest says whether this box takes part in drills.
+// DrillConsentRequest sets whether this box takes part in drills.
 type DrillConsentRequest struct {
 	Consents bool `json:"consents"`
 }
@@ -80,8 +81,8 @@ func newDrillReport(r drill.Report) *DrillReport {
 	return out
 }
 
-// handleRunDrill streams its steps, a line each. When the client goes away, the house comes
-// back all the same.
+// handleRunDrill runs a drill and streams its progress, one line per update. The house comes back
+// online even if the client disconnects.
 func (s *server) handleRunDrill(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
 	var o DrillRequest
@@ -125,7 +126,7 @@ func (s *server) handleDrillConsent(r *http.Request) (any, error) {
 	return nil, s.Drills.SetConsent(r.Context(), c.Consents)
 }
 
-// RunDrill has a house play dead for a minute; tell hears of each step.
+// RunDrill makes a house simulate an outage for one minute. It calls onProgress with each update.
 func (c *Client) RunDrill(ctx context.Context, o DrillRequest, onProgress func(DrillProgress)) (DrillReport, error) {
 	last, err := callWithProgress(ctx, c, "/v1/drill", o, onProgress)
 	if err != nil {
@@ -134,12 +135,12 @@ func (c *Client) RunDrill(ctx context.Context, o DrillRequest, onProgress func(D
 	return *last.Report, nil
 }
 
-// LastDrill asks for the report of the last drill.
+// LastDrill returns the report of the most recent drill.
 func (c *Client) LastDrill(ctx context.Context) (DrillReport, error) {
 	return fetchJSON[DrillReport](ctx, c, "GET", "/v1/drill", nil)
 }
 
-// SetDrillConsent has the box take part in drills, or not.
+// SetDrillConsent sets whether the box takes part in drills.
 func (c *Client) SetDrillConsent(ctx context.Context, consents bool) error {
 	return c.call(ctx, "PUT", "/v1/drill/consent", DrillConsentRequest{consents}, nil)
 }

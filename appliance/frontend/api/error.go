@@ -12,17 +12,18 @@ import (
 	"redhen/provision/pair"
 )
 
-// Error is what a person reads when something did not work. The codes never change.
+// Error is an error with a message for the user. Error codes are stable and never change.
 type Error struct {
 	Code string `json:"code"`
-	// Message says what happened, whether anything is lost, and the one thing to do.
+	// Message says what happened, whether anything is lost, and the one thing that the user should
+	// do.
 	Message string `json:"sentence"`
 }
 
-// Error returns the sentence.
+// Error returns the message.
 func (e *Error) Error() string { return e.Message }
 
-// Codes of this package; those of package circle stand beside them.
+// The error codes of this package. The API also returns the codes of package circle.
 const (
 	CodeBadRequest    = "bad-request"
 	CodeBoxNotRunning = "no-running-box"
@@ -31,7 +32,7 @@ const (
 	CodeInternal      = "inside"
 )
 
-// toAPIError puts an error into words, with the HTTP status.
+// toAPIError converts err to a user-facing Error and returns it with its HTTP status.
 func toAPIError(err error) (*Error, int) {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e, http.StatusBadRequest

@@ -13,36 +13,39 @@ import (
 	"redhen/provision/seed"
 )
 
-// GiftRequest asks for the seed of a box that is made for a friend.
+// GiftRequest is a request for the seed (the first boot configuration) of a box that is prepared
+// for a friend.
 type GiftRequest struct {
 	House        string        `json:"house"`
 	Box          string        `json:"box"`
-	Keeper       string        `json:"keeper"`           // login name of whom it is for
-	AutoApprove  bool          `json:"waived,omitempty"` // let it in without asking again
+	Keeper       string        `json:"keeper"`           // login name of the recipient
+	AutoApprove  bool          `json:"waived,omitempty"` // admit the box without asking again
 	WifiNetworks []WifiNetwork `json:"wifi,omitempty"`
-	// TargetDevice is the device of a card in a reader of this box, which is written from this
-	// box's own slot; empty: none is. AllowAnyDisk takes one that does not look like a card.
+	// TargetDevice is the device path of an SD card in a reader of this box. The card is written
+	// from this box's own system slot. If the path is empty, no card is written. AllowAnyDisk
+	// permits a device that does not look like an SD card.
 	TargetDevice string `json:"onto,omitempty"`
 	AllowAnyDisk bool   `json:"any-disk,omitempty"`
 }
 
-// WifiNetwork is a network of the house that the gift goes to.
+// WifiNetwork is a Wi-Fi network of the house that receives the gift.
 type WifiNetwork struct {
 	SSID     string `json:"ssid"`
 	Password string `json:"password,omitempty"`
-	Country  string `json:"country,omitempty"` // two letters
+	Country  string `json:"country,omitempty"` // two-letter country code
 	Hidden   bool   `json:"hidden,omitempty"`
 }
 
-// GiftResponse is a box to be made. It holds secrets: it is handed on, never logged.
+// GiftResponse holds everything needed to prepare a gift box. It contains secrets, so it may be
+// passed on but must never be logged.
 type GiftResponse struct {
-	Seed          string    `json:"seed,omitempty"`    // the redhen.toml for its card; empty when that is written
-	WrittenDevice string    `json:"written,omitempty"` // the card that was written, in words
-	ClaimCode     string    `json:"code"`              // claims the box; it belongs on paper
+	Seed          string    `json:"seed,omitempty"`    // redhen.toml for the SD card; empty if the card was written
+	WrittenDevice string    `json:"written,omitempty"` // description of the SD card that was written
+	ClaimCode     string    `json:"code"`              // claims the box; meant to be printed
 	Ticket        string    `json:"ticket"`
 	Expires       time.Time `json:"expires"`
-	GiftCardHTML  string    `json:"card"`            // a page to print, without the ticket
-	VersionHint   string    `json:"image,omitempty"` // with Seed, as of a Ticket
+	GiftCardHTML  string    `json:"card"`            // printable page, without the ticket
+	VersionHint   string    `json:"image,omitempty"` // set with Seed; same meaning as in Ticket
 }
 
 func (s *server) handleCreateGift(r *http.Request) (any, error) {
@@ -70,7 +73,7 @@ func (s *server) handleCreateGift(r *http.Request) (any, error) {
 	if o.TargetDevice != "" {
 		if err := s.SDCardWriter.WriteCard(r.Context(), target, p.Seed); err != nil {
 			s.Logger.Warn("bake card", "onto", target.Path, "err", err)
-			return nil, &Error{CodeSDCard, flash.ExplainWriteError(errors.Join(err, s.Circle.Inviter().Revoke(p.TicketID)))} // nobody will use it
+			return nil, &Error{CodeSDCard, flash.ExplainWriteError(errors.Join(err, s.Circle.Inviter().Revoke(p.TicketID)))} // nobody will use the ticket, so revoke it
 		}
 	}
 	card := giftcard.Card{
@@ -88,7 +91,7 @@ func (s *server) handleCreateGift(r *http.Request) (any, error) {
 	return g, err
 }
 
-// SDCardWriter writes cards at this box; flash.CardWriter does.
+// SDCardWriter writes SD cards on this box. [flash.CardWriter] implements it.
 type SDCardWriter interface {
 	ListCards() []flash.Target
 	CheckTarget(path string, anyDisk bool) (flash.Target, error)
@@ -97,10 +100,10 @@ type SDCardWriter interface {
 
 var _ SDCardWriter = flash.CardWriter{}
 
-// CodeSDCard is the code of errors about a card that was to be written.
+// CodeSDCard is the error code for problems with writing an SD card.
 const CodeSDCard = "card"
 
-// checkTargetDevice judges the card of an order, before anything else is done.
+// checkTargetDevice checks the target device of a gift request. It runs before anything is changed.
 func (s *server) checkTargetDevice(o GiftRequest) (flash.Target, error) {
 	if o.TargetDevice == "" {
 		return flash.Target{}, nil
@@ -115,11 +118,11 @@ func (s *server) checkTargetDevice(o GiftRequest) (flash.Target, error) {
 	return t, nil
 }
 
-// SDCardTarget is a disk in this box that a card could be written to.
+// SDCardTarget describes a disk in this box to which an SD card image could be written.
 type SDCardTarget struct {
 	Device          string `json:"device"`
-	Description     string `json:"words"` // "card SD32G, 29.7 GiB"
-	LooksLikeSDCard bool   `json:"sure"`  // it looks like a card
+	Description     string `json:"words"` // such as "card SD32G, 29.7 GiB"
+	LooksLikeSDCard bool   `json:"sure"`  // the disk looks like an SD card
 }
 
 func (s *server) handleListSDCards(*http.Request) (any, error) {
@@ -133,18 +136,18 @@ func (s *server) handleListSDCards(*http.Request) (any, error) {
 	return list, nil
 }
 
-// SDCardTargets lists the disks that Gift could write to.
+// SDCardTargets lists the disks to which [Client.CreateGift] could write.
 func (c *Client) SDCardTargets(ctx context.Context) ([]SDCardTarget, error) {
 	return fetchJSON[[]SDCardTarget](ctx, c, "GET", "/v1/cards", nil)
 }
 
-// keeperDisplayName is what friends call the keeper of this box, empty when that is not known.
+// keeperDisplayName returns the display name of this box's keeper, or "" if it is unknown.
 func (s *server) keeperDisplayName() string {
 	id, err := s.keeperAccountID()
 	if err != nil {
 		return ""
 	}
-	all, _ := s.Circle.Accounts() // without them there is no name
+	all, _ := s.Circle.Accounts() // on error, the name is unknown
 	for _, a := range all {
 		if a.ID == id {
 			return stringOrDefault(a.FullName, a.Name)
@@ -160,8 +163,8 @@ func stringOrDefault(s, fallback string) string {
 	return s
 }
 
-// CreateGift makes the seed of a box for a friend, with a ticket that lives 30 days, and
-// writes the card where the order names one; that takes minutes.
+// CreateGift creates the seed of a box for a friend, with a ticket that is valid for 30 days. If
+// the request names a device, it also writes the SD card, which takes several minutes.
 func (c *Client) CreateGift(ctx context.Context, o GiftRequest) (GiftResponse, error) {
 	return fetchJSON[GiftResponse](ctx, c, "POST", "/v1/gifts", o)
 }

@@ -11,21 +11,24 @@ import (
 	"redhen/provision/ident"
 )
 
-// HandoverRequest is somebody's word about who keeps a box. Each request reads the fields that it needs.
+// HandoverRequest is a user's signed request to change who keeps a box. Each endpoint reads only
+// the fields that it needs.
 type HandoverRequest struct {
-	Signer     string `json:"by"` // login name
+	Signer     string `json:"by"` // login name of the signer
 	Password   string `json:"password"`
 	Box        string `json:"box,omitempty"`
 	NewKeeper  string `json:"to,omitempty"`     // login name of the new keeper
-	TransferID string `json:"matter,omitempty"` // see torch.Matter
+	TransferID string `json:"matter,omitempty"` // ID of a [handover.PendingTransfer]
 }
 
-// PresenceCode shows that somebody is at the box; empty: its keeper needs none.
+// PresenceCode holds the code that proves that someone is physically at the box. The code is empty
+// if the keeper does not need one.
 type PresenceCode struct {
 	Code string `json:"code"`
 }
 
-// registerHandoverRoutes are for the local socket alone: whoever opens that is at the box.
+// registerHandoverRoutes registers the handover endpoints. They must be served only on the local
+// socket, because they assume that the caller is at the box.
 func (s *server) registerHandoverRoutes(handle func(string, func(*http.Request) (any, error))) {
 	if s.Handover == nil {
 		return
@@ -43,7 +46,8 @@ func (s *server) registerHandoverRoutes(handle func(string, func(*http.Request) 
 	handle("POST /v1/keepers/end", s.handoverHandler(s.cancelHandover))
 }
 
-// handoverHandler reads who signs, and answers with how many more must, where that is known.
+// handoverHandler returns a handler that decodes the request, looks up the signer and calls do. The
+// response says how many more signatures are needed, where that is known.
 func (s *server) handoverHandler(do func(context.Context, ident.AccountID, HandoverRequest) (signaturesNeeded int, err error)) func(*http.Request) (any, error) {
 	return func(r *http.Request) (any, error) {
 		var in HandoverRequest
@@ -82,7 +86,8 @@ func (s *server) claimInheritance(ctx context.Context, signer ident.AccountID, i
 	return s.Handover.ClaimInheritance(ctx, signer, box.ID, in.Password)
 }
 
-// cancelHandover wants the password, since the diary says who it was.
+// cancelHandover withdraws or rejects a pending handover. It requires the password because the
+// event log records who did it.
 func (s *server) cancelHandover(ctx context.Context, signer ident.AccountID, in HandoverRequest) (int, error) {
 	state, err := s.Handover.State()
 	if err != nil {
@@ -97,17 +102,18 @@ func (s *server) cancelHandover(ctx context.Context, signer ident.AccountID, in 
 	return 0, s.Handover.Cancel(ctx, signer, in.TransferID)
 }
 
-// HandoverState asks who keeps what, and which changes wait.
+// HandoverState returns who keeps which box and which handovers are pending.
 func (c *Client) HandoverState(ctx context.Context) (handover.State, error) {
 	return fetchJSON[handover.State](ctx, c, "GET", "/v1/keepers", nil)
 }
 
-// PresenceCode asks for the code that the screen of the box would show.
+// PresenceCode returns the code that the box's screen would show.
 func (c *Client) PresenceCode(ctx context.Context) (PresenceCode, error) {
 	return fetchJSON[PresenceCode](ctx, c, "GET", "/v1/keepers/code", nil)
 }
 
-// SignHandover does one of "hand", "inherit", "regain", "sign" and "end".
+// SignHandover performs a handover action, which is one of "hand", "inherit", "regain", "sign" and
+// "end".
 func (c *Client) SignHandover(ctx context.Context, action string, s HandoverRequest) (SignatureResult, error) {
 	return fetchJSON[SignatureResult](ctx, c, "POST", "/v1/keepers/"+action, s)
 }

@@ -17,7 +17,8 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// ImportClient is a space of the box as a place to bring photos to.
+// ImportClient imports photos into one space of the box. It implements [importer.Store] on top of
+// the API.
 type ImportClient struct {
 	client    *Client
 	spacePath string
@@ -25,23 +26,23 @@ type ImportClient struct {
 
 var _ importer.Store = ImportClient{}
 
-// NewImportClient returns that of a space; nothing is asked yet.
+// NewImportClient returns the import client for a space. It sends no request.
 func (client *Client) NewImportClient(space string) ImportClient {
 	return ImportClient{client, "/v1/spaces/" + url.PathEscape(space)}
 }
 
-// ImportTarget asks for room and language.
+// ImportTarget returns the free space and the owner's language.
 func (p ImportClient) ImportTarget(ctx context.Context) (ImportTarget, error) {
 	return fetchJSON[ImportTarget](ctx, p.client, "GET", p.spacePath+"/room", nil)
 }
 
-// FreeSpace is how many bytes may be brought.
+// FreeSpace returns the number of bytes that may be imported.
 func (p ImportClient) FreeSpace(ctx context.Context) (int64, error) {
 	d, err := p.ImportTarget(ctx)
 	return d.FreeBytes, err
 }
 
-// WalkExisting shows all photos and films.
+// WalkExisting calls each for every photo and video in the space.
 func (p ImportClient) WalkExisting(ctx context.Context, each func(importer.ExistingFile)) error {
 	list, err := fetchJSON[[]importer.ExistingFile](ctx, p.client, "GET", p.spacePath+"/photos", nil)
 	for _, h := range list {
@@ -50,12 +51,13 @@ func (p ImportClient) WalkExisting(ctx context.Context, each func(importer.Exist
 	return err
 }
 
-// Fingerprint stands for the bytes of a file; it is zero when there is none.
+// Fingerprint returns the content fingerprint of a file, or the zero value if the file does not
+// exist.
 func (p ImportClient) Fingerprint(ctx context.Context, path string) (manifest.Fingerprint, error) {
 	return fetchJSON[manifest.Fingerprint](ctx, p.client, "GET", p.spacePath+"/fingerprint?path="+url.QueryEscape(path), nil)
 }
 
-// Put sends a file. An error with CodeDiskFull is space.ErrFull, too.
+// Put uploads a file. An error with the code [CodeDiskFull] also matches [space.ErrFull].
 func (p ImportClient) Put(ctx context.Context, a importer.IncomingFile, content io.Reader) error {
 	metadata, err := json.Marshal(a)
 	if err != nil {
@@ -64,7 +66,7 @@ func (p ImportClient) Put(ctx context.Context, a importer.IncomingFile, content 
 	return p.sendPut(ctx, "/photos?arrival="+url.QueryEscape(string(metadata)), content, a.Size, &struct{}{})
 }
 
-// AddMissingMetadata gives a file that is there what it lacks.
+// AddMissingMetadata adds missing metadata to a file that already exists.
 func (p ImportClient) AddMissingMetadata(ctx context.Context, a importer.IncomingFile) error {
 	metadata, err := json.Marshal(a)
 	if err != nil {
@@ -73,19 +75,19 @@ func (p ImportClient) AddMissingMetadata(ctx context.Context, a importer.Incomin
 	return p.sendPut(ctx, "/notes", bytes.NewReader(metadata), int64(len(metadata)), &struct{}{})
 }
 
-// WriteReport keeps the report of an import, and returns its path.
+// WriteReport stores the report of an import and returns its path.
 func (p ImportClient) WriteReport(ctx context.Context, id importer.ID, name, text string) (string, error) {
 	var stored PastImport
 	err := p.sendPut(ctx, "/imports/"+url.PathEscape(string(id))+"?name="+url.QueryEscape(name), strings.NewReader(text), int64(len(text)), &stored)
 	return stored.ReportPath, err
 }
 
-// ListImports lists those that can be undone.
+// ListImports lists the imports that can be undone.
 func (p ImportClient) ListImports(ctx context.Context) ([]PastImport, error) {
 	return fetchJSON[[]PastImport](ctx, p.client, "GET", p.spacePath+"/imports", nil)
 }
 
-// UndoImport removes what came with an import.
+// UndoImport removes the files that an import added.
 func (p ImportClient) UndoImport(ctx context.Context, id importer.ID) (importer.UndoResult, error) {
 	return fetchJSON[importer.UndoResult](ctx, p.client, "DELETE", p.spacePath+"/imports/"+url.PathEscape(string(id)), nil)
 }
@@ -98,7 +100,7 @@ func (p ImportClient) sendPut(ctx context.Context, path string, content io.Reade
 		return fmt.Errorf("ask the box: %w", err)
 	}
 	req.ContentLength = size
-	req.Header.Set("Expect", "100-continue") // a refusal is heard before a film is sent
+	req.Header.Set("Expect", "100-continue") // learn of a rejection before sending a large video
 	resp, err := p.client.sendRequest(req)
 	if e, ok := errors.AsType[*Error](err); ok && e.Code == CodeDiskFull {
 		return errors.Join(err, space.ErrFull)
@@ -113,9 +115,10 @@ func (p ImportClient) sendPut(ctx context.Context, path string, content io.Reade
 	return nil
 }
 
-// detachableReader is a reader that is taken back: package http may read on after it has returned.
+// detachableReader is a reader that can be cut off from its source. It is needed because net/http
+// may continue to read a request body after the request has returned.
 type detachableReader struct {
-	mu sync.Mutex // guards r, and is held while it is read
+	mu sync.Mutex // guards r and is held during reads
 	r  io.Reader
 }
 

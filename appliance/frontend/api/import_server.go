@@ -12,28 +12,30 @@ import (
 	"redhen/provision/ident"
 )
 
-// CodeDiskFull is the code of the error that a photo would take the last room.
+// CodeDiskFull is the error code for a photo that would use up the last free space.
 const CodeDiskFull = "full"
 
-// maxImportReportBytes bounds the report of an import, in bytes.
+// maxImportReportBytes is the maximum size of an import report, in bytes.
 const maxImportReportBytes = 64 << 20
 
-// ImportTarget is what a program must know that brings photos into a space.
+// ImportTarget holds what a client needs to know before it imports photos into a space.
 type ImportTarget struct {
-	FreeBytes int64 `json:"room"` // bytes
-	// Language is the one that the owner chose; empty when they chose none.
+	FreeBytes int64 `json:"room"` // free space available to the import
+	// Language is the language that the owner of the space chose. It is empty if the owner chose
+	// none.
 	Language string `json:"language,omitempty"`
 }
 
-// PastImport is one that can be undone.
+// PastImport describes an import that can be undone.
 type PastImport struct {
 	ID         importer.ID `json:"id"`
-	ReportPath string      `json:"report"` // its path
+	ReportPath string      `json:"report"` // path of the report file in the space
 }
 
-// importStoreCache are the spaces that photos are brought into: requests side by side count room together.
+// importStoreCache caches one import store per space, so that concurrent requests account for free
+// space together.
 type importStoreCache struct {
-	mu     sync.Mutex // guards open
+	mu     sync.Mutex // guards stores
 	stores map[importStoreKey]*importer.SpaceStore
 }
 
@@ -71,6 +73,7 @@ func (s *server) registerImportRoutes(mux *http.ServeMux) {
 	})
 }
 
+// storeFor returns the import store for the named space and creates it on first use.
 func (d *importStoreCache) storeFor(name string, fs *space.FS) *importer.SpaceStore {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -115,6 +118,8 @@ func handleAddPhotoMetadata(r *http.Request, _ *space.FS, f *importer.SpaceStore
 	return nil, f.AddMissingMetadata(r.Context(), a)
 }
 
+// badImportRequestError returns the error for an unreadable or invalid description of an imported
+// file.
 func badImportRequestError() error {
 	return &Error{CodeBadRequest, "This box could not read the request. Nothing was changed. Use a redhen of the same version as the box."}
 }

@@ -13,29 +13,32 @@ import (
 	"redhen/raftnode/maintenance/scrub"
 )
 
-// Maintenance is what this box does for what it keeps; *raftnode.Node is one.
+// Maintenance provides the maintenance operations on the data that this box stores. [raftnode.Node]
+// implements it.
 type Maintenance interface {
-	// Scrub reads everything again at once; tell hears every second where it is.
+	// Scrub rereads all stored data immediately. It calls onProgress once per second.
 	Scrub(ctx context.Context, onProgress func(scrub.Status)) (scrub.PassStats, error)
-	// QuarantinedJournals lists the damaged notes of what no other house has yet; DiscardQuarantinedJournals removes them.
+	// QuarantinedJournals lists the corrupt journals, which hold writes that no other house has
+	// yet. [raftnode.Node.DiscardQuarantinedJournals] deletes those journals.
 	QuarantinedJournals() []raftnode.QuarantinedJournal
 	DiscardQuarantinedJournals() error
 }
 
 var _ Maintenance = (*raftnode.Node)(nil)
 
-// ScrubProgress is one step of reading everything again; the last one has Result or Error.
+// ScrubProgress is one line of the progress stream of a scrub. The last line has Result or Error
+// set.
 type ScrubProgress struct {
-	ReadBytes  int64               `json:"read,omitempty"`  // bytes
-	TotalBytes int64               `json:"total,omitempty"` // bytes
+	ReadBytes  int64               `json:"read,omitempty"`  // bytes read so far
+	TotalBytes int64               `json:"total,omitempty"` // bytes to read in total
 	Result     *status.ScrubResult `json:"result,omitempty"`
-	// Message says what came of it.
+	// Message summarizes the result.
 	Message string `json:"sentence,omitempty"`
 	Error   *Error `json:"error,omitempty"`
 }
 
-// handleScrub streams its steps, a line each. When the client goes away, the box reads on
-// at its usual pace.
+// handleScrub runs a scrub and streams its progress, one line per update. If the client
+// disconnects, the scrub continues at its normal pace.
 func (s *server) handleScrub(w http.ResponseWriter, r *http.Request) {
 	if !s.Circle.IsClaimed() {
 		s.writeResponse(w, nil, circle.ErrNoCircle)
@@ -53,10 +56,12 @@ func (s *server) handleScrub(w http.ResponseWriter, r *http.Request) {
 	send(ScrubProgress{ReadBytes: last.BytesRead, TotalBytes: last.BytesRead, Result: &check, Message: check.FullDescription(i18n.English())})
 }
 
-// CorruptJournalsInfo is what the disk damaged of the box's notes of what no other house has yet.
+// CorruptJournalsInfo describes the corrupt journals of the box. A journal holds writes that no
+// other house has yet.
 type CorruptJournalsInfo struct {
-	Count int `json:"notes"` // damaged ones that are kept aside
-	// Message says what became of them, and what is lost once they are given up; empty when there is none.
+	Count int `json:"notes"` // number of quarantined journals
+	// Message describes what happened to the journals and what is lost if they are discarded. It is
+	// empty if there are none.
 	Message string `json:"sentence,omitempty"`
 }
 
@@ -65,7 +70,7 @@ func (s *server) handleCorruptJournals(r *http.Request) (any, error) {
 	if len(quarantined) == 0 {
 		return CorruptJournalsInfo{}, nil
 	}
-	anyShard := func(ident.ShardID) bool { return true } // who may open the socket may read the disk
+	anyShard := func(ident.ShardID) bool { return true } // anyone who can open the socket can read the disk
 	return CorruptJournalsInfo{len(quarantined), status.DescribeQuarantined(i18n.FromContext(r.Context()), quarantined, anyShard)}, nil
 }
 
@@ -73,23 +78,23 @@ func (s *server) handleDiscardCorruptJournals(*http.Request) (any, error) {
 	return nil, s.Maintenance.DiscardQuarantinedJournals()
 }
 
-// CorruptJournals asks what the disk damaged of what no other house has yet.
+// CorruptJournals returns a description of the box's corrupt journals.
 func (c *Client) CorruptJournals(ctx context.Context) (CorruptJournalsInfo, error) {
 	return fetchJSON[CorruptJournalsInfo](ctx, c, "GET", "/v1/unsent", nil)
 }
 
-// DiscardCorruptJournals has the box remove its damaged notes.
+// DiscardCorruptJournals makes the box delete its corrupt journals.
 func (c *Client) DiscardCorruptJournals(ctx context.Context) error {
 	return c.call(ctx, "DELETE", "/v1/unsent", nil, nil)
 }
 
-// Scrub has the box read everything again that it keeps; tell hears how far it is.
-// It returns the last step.
+// Scrub makes the box reread all data that it stores, and calls onProgress with each update. It
+// returns the final update.
 func (c *Client) Scrub(ctx context.Context, onProgress func(ScrubProgress)) (ScrubProgress, error) {
 	return callWithProgress(ctx, c, "/v1/scrub", nil, onProgress)
 }
 
-// MarkRestored tells the box that its data was restored from an old copy.
+// MarkRestored tells the box that its data was restored from an old backup.
 func (c *Client) MarkRestored(ctx context.Context) error {
 	return c.call(ctx, "POST", "/v1/restored", nil, nil)
 }

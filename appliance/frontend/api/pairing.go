@@ -25,7 +25,8 @@ func (s *server) handleCreateCircle(r *http.Request) (any, error) {
 	return nil, err
 }
 
-// handleJoin streams its steps, a line each, until the box is in the circle or was refused.
+// handleJoin joins a circle and streams the progress, one line per update, until the box is
+// admitted or rejected.
 func (s *server) handleJoin(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
 	var j JoinRequest
@@ -86,6 +87,8 @@ func (s *server) handleInviteBox(r *http.Request) (any, error) {
 	return Ticket{t.ID(), t.Text(), t.Link(), time.Now().Add(ttl), s.versionHint()}, nil
 }
 
+// versionHint returns a sentence on the redhen version that a new box needs, or "" if any version
+// will do.
 func (s *server) versionHint() string {
 	if s.VersionHint == nil {
 		return ""
@@ -106,7 +109,8 @@ func (s *server) handleInviteAccount(r *http.Request) (any, error) {
 	return UserInvitation{inv.Code, inv.Expires}, err
 }
 
-// keeperAccountID is the account that keeps this box: what is done through the socket counts as done by it.
+// keeperAccountID returns the account of this box's keeper. Actions taken through the socket are
+// attributed to that account.
 func (s *server) keeperAccountID() (ident.AccountID, error) {
 	roster := s.Circle.Roster()
 	if roster == nil {
@@ -174,7 +178,8 @@ func (s *server) handleRejectBox(r *http.Request) (any, error) {
 	return nil, s.Circle.Inviter().Reject(id)
 }
 
-// findPendingBox finds the one waiting box of a name or an ID; back says that it was a member.
+// findPendingBox finds the single waiting box that has the given name or ID. rejoining reports that
+// the box used to be a member.
 func (s *server) findPendingBox(name string) (found ident.BoxID, rejoining bool, err error) {
 	type candidate struct {
 		box       ident.BoxID

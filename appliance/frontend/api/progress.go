@@ -6,9 +6,10 @@ import (
 	"net/http"
 )
 
-// progressLine is one line of an answer that comes bit by bit.
+// progressLine is one line of a streamed response.
 type progressLine interface {
-	// finalStatus says whether the line is the last one, and with what error.
+	// finalStatus reports whether the line is the final one of a successful stream, and returns the
+	// error that the line carries, if any.
 	finalStatus() (bool, *Error)
 }
 
@@ -17,8 +18,8 @@ func (r RetireProgress) finalStatus() (bool, *Error) { return r.Done, r.Error }
 func (s ScrubProgress) finalStatus() (bool, *Error)  { return s.Result != nil, s.Error }
 func (d DrillProgress) finalStatus() (bool, *Error)  { return d.Report != nil, d.Error }
 
-// startProgressStream begins an answer of lines, and returns what sends one. A client that is gone
-// ends the request's context.
+// startProgressStream starts a newline-delimited JSON response and returns a function that sends
+// one line. Write errors are ignored, because a disconnected client cancels the request's context.
 func startProgressStream[S progressLine](w http.ResponseWriter) func(S) {
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	lines, controller := json.NewEncoder(w), http.NewResponseController(w)
@@ -28,7 +29,7 @@ func startProgressStream[S progressLine](w http.ResponseWriter) func(S) {
 	}
 }
 
-// streamError explains an error in the last line of an answer; the box's own fault goes to its log too.
+// streamError converts err for the last line of a streamed response. It also logs internal errors.
 func (s *server) streamError(operation string, err error) *Error {
 	apiErr, _ := toAPIError(err)
 	if apiErr.Code == CodeInternal {
@@ -37,7 +38,8 @@ func (s *server) streamError(operation string, err error) *Error {
 	return apiErr
 }
 
-// callWithProgress asks, and tells each line as it comes but for the last, which it returns.
+// callWithProgress sends a POST request and reads the streamed response. It calls onProgress for
+// each line except the last, which it returns.
 func callWithProgress[S progressLine](ctx context.Context, c *Client, path string, in any, onProgress func(S)) (last S, err error) {
 	resp, err := c.sendJSON(ctx, "POST", path, in)
 	if err != nil {

@@ -12,18 +12,22 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// BoxQuota is the room that this box gives to others than its keeper, in bytes.
+// BoxQuota describes the storage that this box provides to users other than its keeper. Sizes are
+// in bytes.
 type BoxQuota struct {
-	// LimitBytes is zero where there is no bound. Others is what counts against it.
+	// LimitBytes is zero if there is no limit. UsedByOthers is the storage that counts against the
+	// limit.
 	LimitBytes   int64 `json:"given"`
 	UsedByOthers int64 `json:"others"`
-	// LimitUnconfirmed: it was exceeded before it was a bound, and is none yet.
+	// LimitUnconfirmed reports that the limit was already exceeded before limits were enforced. It
+	// is not enforced until the keeper confirms it.
 	LimitUnconfirmed bool        `json:"unconfirmed,omitempty"`
 	Message          string      `json:"sentence"`
 	Users            []UserQuota `json:"people"`
 }
 
-// UserQuota is the room of one person: what they take and may in the circle, and what this box gives them. nil: no bound.
+// UserQuota describes one user's storage: the usage and the limit in the whole circle, and the
+// limit on this box. A nil limit means unlimited.
 type UserQuota struct {
 	Login            string `json:"login"`
 	Name             string `json:"name"`
@@ -33,11 +37,12 @@ type UserQuota struct {
 	Message          string `json:"sentence"`
 }
 
-// SetQuotaRequest sets room, and so confirms it.
+// SetQuotaRequest sets a quota, which also confirms it.
 type SetQuotaRequest struct {
-	// Login is a login name; empty: all but the keeper together.
+	// Login is the user to whom the quota applies. If it is empty, the quota applies to all users
+	// except the keeper, taken together.
 	Login string `json:"for,omitempty"`
-	// Bytes is nil for no bound; for all together, so is zero.
+	// Bytes is the limit. Nil means unlimited. For the combined quota, zero also means unlimited.
 	Bytes *int64 `json:"bytes,omitempty"`
 }
 
@@ -110,13 +115,13 @@ func (s *server) setUserQuota(ctx context.Context, by ident.AccountID, login str
 	return err
 }
 
-// Quota returns the room that the box gives.
+// Quota returns the storage quotas of the box.
 func (c *Client) Quota(ctx context.Context) (r BoxQuota, err error) {
 	err = c.call(ctx, "GET", "/v1/room", nil, &r)
 	return r, err
 }
 
-// SetQuota changes it, and returns how it is then.
+// SetQuota changes a quota and returns the resulting quotas.
 func (c *Client) SetQuota(ctx context.Context, g SetQuotaRequest) (r BoxQuota, err error) {
 	err = c.call(ctx, "PUT", "/v1/room", g, &r)
 	return r, err

@@ -12,27 +12,30 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// LostBoxPreview is what a person should know before saying that a box is lost for good.
+// LostBoxPreview holds what a user should know before declaring a box permanently lost.
 type LostBoxPreview struct {
 	Box    string `json:"box"`
 	House  string `json:"house"`
 	Keeper string `json:"keeper,omitempty"`
 	Online bool   `json:"inReach"`
-	// LastSeen is when a box in reach heard it last; zero: not since the start.
+	// LastSeen is when an online box last heard from the box. It is zero if none has since it
+	// started.
 	LastSeen time.Time `json:"lastSeen,omitzero"`
-	// SafeElsewhere names what other houses have completely, Doubtful what none in reach has.
+	// SafeElsewhere names the data of which other houses have complete copies. AtRisk names the
+	// data that no reachable house has.
 	SafeElsewhere []string `json:"elsewhere"`
 	AtRisk        []string `json:"doubtful,omitempty"`
-	// SignaturesNeeded is how many keepers of other boxes must say so.
+	// SignaturesNeeded is the number of keepers of other boxes who must sign the declaration.
 	SignaturesNeeded int `json:"needs"`
-	// KnownMessage and Lost say the same in sentences, for a stolen box when that was asked, with what
-	// whoever has it can do and cannot. Confirm is the name to type.
+	// KnownMessage and LossMessage give the same information as sentences. If the preview is for a
+	// stolen box, they also say what the thief can and cannot do. Confirm is the name that the user
+	// must type.
 	KnownMessage string `json:"known"`
 	LossMessage  string `json:"lost"`
 	Confirm      string `json:"confirm"`
 }
 
-// handleLostBoxPreview tells what is known of a box, and what may be lost with it.
+// handleLostBoxPreview reports what is known about a box and what may be lost with it.
 func (s *server) handleLostBoxPreview(r *http.Request) (any, error) {
 	stolen := r.FormValue("stolen") == "true"
 	lost, err := s.Circle.PreviewLoss(r.FormValue("box"), stolen)
@@ -60,7 +63,8 @@ func (s *server) handleLostBoxPreview(r *http.Request) (any, error) {
 	}, nil
 }
 
-// handleDeclareLost declares a box gone, or stolen, once the name of its house was typed.
+// handleDeclareLost declares a box lost or stolen, provided that the user has typed the name of its
+// house.
 func (s *server) handleDeclareLost(r *http.Request) (any, error) {
 	var g DeclareLostRequest
 	if err := decodeRequest(r, &g); err != nil {
@@ -85,16 +89,17 @@ func (s *server) handleDeclareLost(r *http.Request) (any, error) {
 	return SignatureResult{signaturesNeeded}, err
 }
 
-// RetireProgress is one step of a box that leaves; the last one has Done or Error.
+// RetireProgress is one line of the progress stream of a box that is leaving the circle. The last
+// line has Done or Error set.
 type RetireProgress struct {
 	UnreplicatedChanges int    `json:"waiting,omitempty"` // changes that no other house has yet
-	RemainingSpaces     int    `json:"spaces,omitempty"`  // that are still here
-	NeededForQuorum     bool   `json:"needed,omitempty"`  // the others cannot decide without this box yet
+	RemainingSpaces     int    `json:"spaces,omitempty"`  // spaces that are still on this box
+	NeededForQuorum     bool   `json:"needed,omitempty"`  // the other boxes cannot commit without this box yet
 	Done                bool   `json:"done,omitempty"`
 	Error               *Error `json:"error,omitempty"`
 }
 
-// RetireRequest asks this box to leave the circle; Confirm is its name.
+// RetireRequest asks this box to leave the circle. Confirm must be the name of the box.
 type RetireRequest struct {
 	Confirm string `json:"confirm"`
 }
@@ -125,20 +130,20 @@ func (s *server) handleCancelRetire(r *http.Request) (any, error) {
 	return nil, s.Circle.CancelRetire(r.Context())
 }
 
-// LostBoxPreview asks what is known of a box, and what may be lost with it; of a stolen one,
-// also what whoever has it can do.
+// PreviewLostBox returns what is known about a box and what may be lost with it. For a stolen box,
+// it also describes what the thief can do.
 func (c *Client) PreviewLostBox(ctx context.Context, box string, stolen bool) (LostBoxPreview, error) {
 	query := url.Values{"box": {box}, "stolen": {strconv.FormatBool(stolen)}}
 	return fetchJSON[LostBoxPreview](ctx, c, "GET", "/v1/gone?"+query.Encode(), nil)
 }
 
-// Retire takes the box out of its circle; tell hears how far it is.
+// Retire makes the box leave its circle. It calls onProgress with each update.
 func (c *Client) Retire(ctx context.Context, req RetireRequest, onProgress func(RetireProgress)) error {
 	_, err := callWithProgress(ctx, c, "/v1/retire", req, onProgress)
 	return err
 }
 
-// CancelRetire ends a Retire that has not come to its end.
+// CancelRetire cancels a retirement that has not finished.
 func (c *Client) CancelRetire(ctx context.Context) error {
 	return c.call(ctx, "DELETE", "/v1/retire", nil, nil)
 }

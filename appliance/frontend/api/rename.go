@@ -5,7 +5,7 @@ import (
 	"net/http"
 )
 
-// RenameRequest are those of this box and of the house where it stands; an empty one stays as it is.
+// RenameRequest holds new names for this box and for its house. An empty name is left unchanged.
 type RenameRequest struct {
 	House string `json:"house,omitempty"`
 	Box   string `json:"box,omitempty"`
@@ -23,7 +23,7 @@ func (s *server) handleRename(r *http.Request) (any, error) {
 	return nil, s.Circle.Rename(r.Context(), by, to.House, to.Box)
 }
 
-// Rename gives the box, and the house where it stands, other names.
+// Rename renames the box and its house.
 func (c *Client) Rename(ctx context.Context, to RenameRequest) error {
 	return c.call(ctx, "PUT", "/v1/names", to, nil)
 }

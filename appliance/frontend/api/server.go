@@ -25,10 +25,10 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// maxBodyBytes bounds the body of a request, in bytes.
+// maxBodyBytes is the maximum size of a request body, in bytes.
 const maxBodyBytes = 64 << 10
 
-// StatusSource tells how the circle is; *status.Monitor does.
+// StatusSource reports the status and the event log of the circle. [status.Monitor] implements it.
 type StatusSource interface {
 	status.Reporter
 	EventLog(in *i18n.Translator, limit int) ([]status.EventLine, error)
@@ -36,42 +36,46 @@ type StatusSource interface {
 
 var _ StatusSource = (*status.Monitor)(nil)
 
-// SpaceProvider gives all spaces, whoever owns them.
+// SpaceProvider gives access to all spaces, regardless of their owners.
 type SpaceProvider interface {
-	// AllSpaces returns the spaces by their names.
+	// AllSpaces returns all spaces, sorted by name.
 	AllSpaces() ([]circlestate.Space, error)
-	// OwnerView returns the view of a space that its owner has, space.ErrNotFound when there is none of the name.
+	// OwnerView returns the owner's view of a space. It returns [space.ErrNotFound] if no space has
+	// the name.
 	OwnerView(name string) (*space.FS, error)
 }
 
-// Config is what the interface shows. All fields are needed, but for Bakery, Updates, Disks, Image and Tongues.
+// Config holds the dependencies of the API. All fields are required unless their comment says what
+// nil means.
 type Config struct {
 	BoxInfo      func() BoxInfo
 	Circle       *circle.Circle
 	Rejoin       RejoinManager
 	Splits       *circlesplit.Manager
-	Handover     *handover.Manager // nil: boxes get no other keepers here
+	Handover     *handover.Manager // nil disables handovers
 	Status       StatusSource
 	Spaces       SpaceProvider
 	Sites        site.Sites
 	Maintenance  Maintenance
 	Drills       DrillRunner
-	SDCardWriter SDCardWriter    // nil: the box does not run from a card
-	Updates      UpdateInstaller // nil: the same
-	DataDisks    DataDiskManager // nil: the same
-	// VersionHint says with an invite which redhen the new box is to have; nil, or empty: any.
+	SDCardWriter SDCardWriter    // nil if the box does not run from an SD card
+	Updates      UpdateInstaller // nil if the box takes no updates
+	DataDisks    DataDiskManager // nil if the box does not run from an SD card
+	// VersionHint returns a sentence for an invite that says which redhen version the new box
+	// needs. A nil function or an empty result means any version.
 	VersionHint func(*i18n.Translator) string
-	// SetPublicDHT switches the help of strangers on or off.
+	// SetPublicDHT turns the use of public DHT peers on or off.
 	SetPublicDHT func(on bool) error
-	// MarkRestored records that the data was restored from an old copy.
+	// MarkRestored records that the data was restored from an old backup.
 	MarkRestored  func(context.Context) error
 	Domain        DomainManager
-	Merges        *circlemerge.Coordinator // nil: no other circle is joined or taken in
-	LanguagePrefs *langpref.Store          // nil: nobody chose a language
+	Merges        *circlemerge.Coordinator // nil disables circle merges
+	LanguagePrefs *langpref.Store          // nil means that no user has chosen a language
 	Logger        *slog.Logger
 }
 
-// RejoinManager is where boxes wait that were given up and are back; *home.Home is one.
+// RejoinManager manages the boxes that were removed from the circle and are waiting to rejoin.
+// [rejoin.Manager] implements it.
 type RejoinManager interface {
 	PendingRequests() []rejoin.Request
 	Approve(ctx context.Context, box ident.BoxID) error
@@ -83,7 +87,7 @@ var _ RejoinManager = (*rejoin.Manager)(nil)
 
 type server struct{ Config }
 
-// NewHandler returns the interface as a handler.
+// NewHandler returns an HTTP handler that serves the API.
 func NewHandler(cfg Config) http.Handler {
 	s := &server{cfg}
 	mux := http.NewServeMux()
@@ -154,7 +158,7 @@ func NewHandler(cfg Config) http.Handler {
 	return mux
 }
 
-// writeResponse writes what came out, or the error in words.
+// writeResponse writes out as JSON, or writes a user-facing error if err is not nil.
 func (s *server) writeResponse(w http.ResponseWriter, out any, err error) {
 	w.Header().Set("Content-Type", "application/json")
 	if err != nil {
@@ -184,7 +188,7 @@ func (s *server) writeError(w http.ResponseWriter, err error) {
 	json.NewEncoder(w).Encode(apiErr)
 }
 
-// decodeRequest reads the body of a request.
+// decodeRequest decodes the JSON body of a request. It rejects unknown fields and trailing values.
 func decodeRequest(r *http.Request, into any) error {
 	d := json.NewDecoder(r.Body)
 	d.DisallowUnknownFields()
@@ -258,7 +262,8 @@ func (s *server) handleListDir(r *http.Request) (any, error) {
 	return list, err
 }
 
-// handleDownloadFile sends the newest version of a file. A body that breaks off is shorter than announced.
+// handleDownloadFile sends the latest version of a file. If the transfer fails midway, the body is
+// shorter than its Content-Length.
 func (s *server) handleDownloadFile(w http.ResponseWriter, r *http.Request) {
 	f, err := s.openRequestedFile(r)
 	if err != nil {
@@ -286,13 +291,14 @@ func (s *server) openRequestedFile(r *http.Request) (*space.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := f.ReadAt(make([]byte, min(1, f.Size())), 0); err != nil { // while it can be said in words
+	if _, err := f.ReadAt(make([]byte, min(1, f.Size())), 0); err != nil { // fail early, while an error response is still possible
 		return nil, errors.Join(err, f.Close())
 	}
 	return f, nil
 }
 
-// readContext is the context of a read; with haste=1 it waits for no box that is away.
+// readContext returns the context for a read request. With haste=1, the read does not wait for
+// boxes that are offline.
 func readContext(r *http.Request) context.Context {
 	if r.FormValue("haste") == "1" {
 		return raftnode.WithFailFast(r.Context())

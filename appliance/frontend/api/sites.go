@@ -24,36 +24,37 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Site is a website of the circle.
+// Site describes a website of the circle.
 type Site struct {
 	Name  string `json:"name"`
 	Title string `json:"title"`
-	// Audience is who sees it: one of Audiences.
+	// Audience says who can see the site. It is one of [AudienceNames].
 	Audience string   `json:"for"`
 	Makers   []string `json:"makers"` // login names
-	// Path is where it opens, behind the address of any box.
+	// Path is the URL path at which every box serves the site.
 	Path string `json:"path"`
 }
 
-// AudienceNames returns the words for who sees a site, in the order of directory.Audience.
+// AudienceNames returns the names of the possible audiences of a site, in the order of the
+// [circlestate.Audience] values.
 func AudienceNames() []string { return []string{"makers", "circle", "link", "everybody"} }
 
-// PublishResult is a site after a change of its pages.
+// PublishResult describes a site after its pages were changed.
 type PublishResult struct {
 	Site
-	// Unchanged says that it had these pages already.
+	// Unchanged reports that the site already had exactly these pages.
 	Unchanged bool `json:"same,omitempty"`
 	// Copies is the number of houses that have the change.
 	Copies    int   `json:"kept"`
 	FileCount int   `json:"files"`
 	Bytes     int64 `json:"bytes"`
-	// HasFrontPage says that it has a front page.
+	// HasFrontPage reports whether the site has a front page.
 	HasFrontPage    bool     `json:"front"`
-	RestoredRecords int      `json:"records,omitempty"` // that came back from an export
+	RestoredRecords int      `json:"records,omitempty"` // records restored from an export
 	SkippedFiles    []string `json:"left_out,omitempty"`
 }
 
-// SetAudienceRequest says who shall see a site: one of Audiences.
+// SetAudienceRequest sets who can see a site. The audience is one of [AudienceNames].
 type SetAudienceRequest struct {
 	Audience string `json:"for"`
 }
@@ -81,7 +82,7 @@ func (s *server) handleListSites(*http.Request) (any, error) {
 }
 
 func (s *server) toAPISite(st site.Site) Site {
-	logins, _ := s.loginNamesByID() // the site was read from the same records
+	logins, _ := s.loginNamesByID() // the site was just read from the same circle state
 	out := Site{Name: st.Name, Title: st.Title, Audience: AudienceNames()[min(st.Audience, circlestate.AudiencePublic)], Makers: []string{}, Path: access.SitePath(st.Name)}
 	for _, id := range st.Editors {
 		if logins[id] != "" {
@@ -95,8 +96,9 @@ func siteNotFoundError(nameOrTitle string) error {
 	return &Error{"no-site", fmt.Sprintf("The circle has no site %q. Nothing was changed. See which there are with redhen site.", nameOrTitle)}
 }
 
-// findSite returns the site that a request means by its name or title, and who acts: the person "as", else the
-// first maker. Where there is no such site, its ID is zero.
+// findSite returns the site that a request refers to by name or title, and the acting user. That is
+// the user in the "as" parameter, or otherwise the site's first maker. If there is no such site,
+// the returned site's ID is zero.
 func (s *server) findSite(r *http.Request) (found site.Site, user ident.AccountID, err error) {
 	nameOrTitle := r.PathValue("site")
 	if as := r.URL.Query().Get("as"); as != "" {
@@ -122,7 +124,7 @@ func (s *server) findSite(r *http.Request) (found site.Site, user ident.AccountI
 	return found, user, err
 }
 
-// findExistingSite is findSite for one that must be there.
+// findExistingSite is like findSite but returns an error if the site does not exist.
 func (s *server) findExistingSite(r *http.Request) (site.Site, ident.AccountID, error) {
 	found, user, err := s.findSite(r)
 	if err == nil && found.ID == 0 {
@@ -131,14 +133,15 @@ func (s *server) findExistingSite(r *http.Request) (site.Site, ident.AccountID, 
 	return found, user, err
 }
 
-// handlePublishSite puts the ZIP in the body in the place of a site's pages, and first makes the site if need be.
+// handlePublishSite replaces the pages of a site with the ZIP archive in the request body. It first
+// creates the site if necessary.
 func (s *server) handlePublishSite(r *http.Request) (any, error) {
 	found, user, err := s.findSite(r)
 	if err != nil {
 		return nil, err
 	}
 	body := bufio.NewReader(r.Body)
-	if head, _ := body.Peek(2); string(head) != "PK" && found.ID == 0 { // a wrong file makes no empty site
+	if head, _ := body.Peek(2); string(head) != "PK" && found.ID == 0 { // do not create an empty site for a file that is not a ZIP
 		return nil, &space.CodedError{Cause: catalog.ErrInvalidWrite, Code: "site-no-zip"}
 	}
 	if found.ID == 0 {
@@ -202,7 +205,7 @@ func (s *server) handleSetSiteAudience(r *http.Request) (any, error) {
 	return s.toAPISite(found), s.Sites.SetAudience(r.Context(), user, found.Name, found.Audience)
 }
 
-// Sites lists those of the circle.
+// Sites lists the websites of the circle.
 func (c *Client) Sites(ctx context.Context) ([]Site, error) {
 	return fetchJSON[[]Site](ctx, c, "GET", "/v1/sites", nil)
 }
@@ -211,8 +214,11 @@ func siteURLPath(name, suffix, as string) string {
 	return "/v1/sites/" + url.PathEscape(name) + suffix + "?as=" + url.QueryEscape(as)
 }
 
-// PublishZip publishes a ZIP or an .xdc file as the site of a name or title, which is made if there is none.
-// As is the login name of the maker; empty means its first, or the only person of the circle.
+// PublishZip publishes a ZIP or .xdc file as the site with the given name or title. The site is
+// created if it does not exist.
+//
+// The parameter as is the login name of the site's maker. If it is empty, the site's first maker is
+// used, or the only user of the circle.
 func (c *Client) PublishZip(ctx context.Context, name, as string, zip io.Reader) (out PublishResult, err error) {
 	body := &detachableReader{r: zip}
 	defer body.detach()
@@ -220,7 +226,7 @@ func (c *Client) PublishZip(ctx context.Context, name, as string, zip io.Reader)
 	if err != nil {
 		return out, fmt.Errorf("ask the box: %w", err)
 	}
-	req.Header.Set("Expect", "100-continue") // a refusal is heard before the pages are sent
+	req.Header.Set("Expect", "100-continue") // learn of a rejection before sending the pages
 	resp, err := c.sendRequest(req)
 	if err != nil {
 		return out, err
@@ -232,7 +238,8 @@ func (c *Client) PublishZip(ctx context.Context, name, as string, zip io.Reader)
 	return out, nil
 }
 
-// PublishFolder is PublishZip for a folder. What cannot be read there is an *fs.PathError.
+// PublishFolder is like [Client.PublishZip] for a folder. If something in the folder cannot be
+// read, the error is an *fs.PathError.
 func (c *Client) PublishFolder(ctx context.Context, name, as string, folder fs.FS) (PublishResult, error) {
 	r, w := io.Pipe()
 	packed := make(chan error, 1)
@@ -249,12 +256,12 @@ func (c *Client) PublishFolder(ctx context.Context, name, as string, folder fs.F
 	return out, err
 }
 
-// UndoSite puts back what a site showed before.
+// UndoSite restores the previous pages of a site.
 func (c *Client) UndoSite(ctx context.Context, name, as string) (PublishResult, error) {
 	return fetchJSON[PublishResult](ctx, c, "POST", siteURLPath(name, "/undo", as), nil)
 }
 
-// SetSiteAudience says who sees a site: one of Audiences.
+// SetSiteAudience sets who can see a site. The audience is one of [AudienceNames].
 func (c *Client) SetSiteAudience(ctx context.Context, name, as, audience string) (Site, error) {
 	return fetchJSON[Site](ctx, c, "PUT", siteURLPath(name, "/audience", as), SetAudienceRequest{audience})
 }

@@ -12,14 +12,16 @@ import (
 	"redhen/provision/statedir"
 )
 
-// SocketName is the socket's name in the state directory.
+// SocketName is the file name of the socket in the state directory.
 const SocketName = statedir.ControlSocket
 
-// maxSocketPathLen is what the kernel takes as the address of a socket (unix(7)), less the zero at its end.
+// maxSocketPathLen is the longest socket address that the kernel accepts (unix(7)), excluding the
+// terminating NUL.
 const maxSocketPathLen = 107
 
-// Listen opens the socket of a state directory, for its owner only. The caller holds
-// the directory's lock, so a socket that is there is one that a crash left behind.
+// Listen opens the socket of a state directory and makes it accessible only to its owner. The
+// caller must hold the directory's lock. An existing socket is therefore left over from a crash and
+// is removed.
 func Listen(dir string) (net.Listener, error) {
 	path, done, err := socketPath(dir)
 	if err != nil {
@@ -33,7 +35,7 @@ func Listen(dir string) (net.Listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.SetUnlinkOnClose(false) // its path may be a short one that holds no longer
+	l.SetUnlinkOnClose(false) // the path may be a short alias that is no longer valid
 	if err := os.Chmod(path, 0o600); err != nil {
 		l.Close()
 		return nil, err
@@ -51,8 +53,9 @@ func dialSocket(ctx context.Context, dir string) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "unix", path)
 }
 
-// socketPath returns a path of the socket that the kernel takes, until done is
-// called: below a long directory that is a path through the open directory.
+// socketPath returns a path to the socket that is short enough for the kernel. The path is valid
+// until done is called. If dir is too long, the path goes through an open file descriptor of the
+// directory.
 func socketPath(dir string) (path string, done func(), err error) {
 	path = filepath.Join(dir, SocketName)
 	if len(path) <= maxSocketPathLen {

@@ -13,7 +13,8 @@ import (
 
 func sitePagesPath(name string) string { return "/v1/sites/" + name + "/pages/" }
 
-// sitePagesHandler answers as a site answers a visitor who may see it.
+// sitePagesHandler returns a handler that serves the pages of a site as an authorized visitor would
+// see them.
 func (s *server) sitePagesHandler() http.HandlerFunc {
 	pages := render.New(s.Sites)
 	return func(w http.ResponseWriter, r *http.Request) {
@@ -26,7 +27,8 @@ func (s *server) sitePagesHandler() http.HandlerFunc {
 	}
 }
 
-// StaticExportSource returns the pages of the site of a name, to be written as plain files.
+// StaticExportSource returns a source for the pages of the named site, from which they can be
+// exported as static files.
 func (c *Client) StaticExportSource(name string) staticexport.Source {
 	return staticexport.Source{BasePath: sitePagesPath(name), Fetch: func(ctx context.Context, method, path string) (*http.Response, error) {
 		pageURL := url.URL{Scheme: "http", Host: "redhen", Path: sitePagesPath(name) + path}

@@ -13,28 +13,31 @@ import (
 	"redhen/raftnode"
 )
 
-// TakeoverRequest says that houses are lost for good, so many that the circle can decide
-// nothing, in the name of the keeper of this box.
+// TakeoverRequest declares, on behalf of this box's keeper, that houses are permanently lost. It is
+// for the case that so many are lost that the circle has no quorum.
 type TakeoverRequest struct {
 	Houses   []string `json:"houses"`
 	Keeper   string   `json:"keeper"`
 	Password string   `json:"password"`
 }
 
-// TakeoverPreview is what a person should know of a house before saying that it is lost for good.
+// TakeoverPreview holds what a user should know about a house before declaring it permanently lost.
 type TakeoverPreview struct {
 	House string `json:"house"`
-	// LastSeen is when a box in reach heard it last; zero: not since the start.
+	// LastSeen is when an online box last heard from the house. It is zero if none has since it
+	// started.
 	LastSeen time.Time `json:"lastSeen,omitzero"`
-	// SafeElsewhere names what other houses have completely, Doubtful what none in reach has.
+	// SafeElsewhere names the data of which other houses have complete copies. AtRisk names the
+	// data that no reachable house has.
 	SafeElsewhere []string `json:"elsewhere"`
 	AtRisk        []string `json:"doubtful,omitempty"`
-	// KnownMessage and Lost say the same in sentences.
+	// KnownMessage and LossMessage give the same information as sentences.
 	KnownMessage string `json:"known"`
 	LossMessage  string `json:"lost"`
 }
 
-// handleTakeoverPreviews tells what is known of each house that is asked for, and what may be lost with it.
+// handleTakeoverPreviews reports, for each requested house, what is known about it and what may be
+// lost with it.
 func (s *server) handleTakeoverPreviews(r *http.Request) (any, error) {
 	if !s.Circle.IsClaimed() {
 		return nil, circle.ErrNoCircle
@@ -56,7 +59,7 @@ func (s *server) handleTakeoverPreviews(r *http.Request) (any, error) {
 	return list, nil
 }
 
-// houseNotOfflineError says why a house cannot be given up.
+// houseNotOfflineError returns the reason why a house cannot be declared lost.
 func houseNotOfflineError(r status.Report, house string) error {
 	switch {
 	case house == r.House:
@@ -75,12 +78,13 @@ func (s *server) handleTakeover(r *http.Request) (any, error) {
 	return nil, s.Circle.TakeOver(r.Context(), k.Houses, k.Keeper, k.Password)
 }
 
-// PreviewTakeover asks what is known of houses that are not in reach, and what may be lost with them.
+// PreviewTakeover returns what is known about the given offline houses and what may be lost with
+// them.
 func (c *Client) PreviewTakeover(ctx context.Context, houses ...string) ([]TakeoverPreview, error) {
 	return fetchJSON[[]TakeoverPreview](ctx, c, "GET", "/v1/takeover?"+url.Values{"house": houses}.Encode(), nil)
 }
 
-// TakeOver has the circle go on from this box without houses that are lost.
+// TakeOver makes the circle continue from this box without the lost houses.
 func (c *Client) TakeOver(ctx context.Context, k TakeoverRequest) error {
 	return c.call(ctx, "POST", "/v1/takeover", k, nil)
 }

@@ -14,7 +14,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// UpdateInstaller installs releases at this box; *update.Updater does.
+// UpdateInstaller installs releases on this box. [update.Updater] implements it.
 type UpdateInstaller interface {
 	Running() layout.ReleaseInfo
 	OnTrial() (bool, error)
@@ -26,26 +26,27 @@ type UpdateInstaller interface {
 
 var _ UpdateInstaller = (*update.Updater)(nil)
 
-// CodeUpdate is the code of errors about updates.
+// CodeUpdate is the error code for problems with updates.
 const CodeUpdate = "update"
 
-// UpdateStatus is what runs, and what the keeper decided about what comes.
+// UpdateStatus describes the running release and the keeper's settings for future updates.
 type UpdateStatus struct {
 	Release        string    `json:"release"`
 	ReleaseNumber  uint64    `json:"number"`
-	OnTrial        bool      `json:"trial,omitempty"`    // it has yet to prove itself
-	Pinned         bool      `json:"pinned,omitempty"`   // nothing is taken from friends
-	PostponedUntil time.Time `json:"postponed,omitzero"` // nothing is taken from friends until then
+	OnTrial        bool      `json:"trial,omitempty"`    // the release has yet to prove that it works
+	Pinned         bool      `json:"pinned,omitempty"`   // no updates are taken from other boxes
+	PostponedUntil time.Time `json:"postponed,omitzero"` // no updates are taken from other boxes until then
 }
 
-// UpdateRequest is what a keeper decides; what is nil or empty stays.
+// UpdateRequest installs an update or changes the update settings. Fields that are nil or empty
+// have no effect.
 type UpdateRequest struct {
-	FromURL       string `json:"from,omitempty"`  // address of an update file to install now
-	Pin           *bool  `json:"pin,omitempty"`   // take nothing from friends, or do
-	PostponeHours *int   `json:"hours,omitempty"` // take nothing from friends for so long; 0 ends that
+	FromURL       string `json:"from,omitempty"`  // URL of an update file to install now
+	Pin           *bool  `json:"pin,omitempty"`   // whether to refuse updates from other boxes
+	PostponeHours *int   `json:"hours,omitempty"` // refuse updates from other boxes for this long; 0 cancels
 }
 
-// maxPostponeHours bounds a postponement, in hours.
+// maxPostponeHours is the longest time for which updates can be postponed, in hours.
 const maxPostponeHours = 90 * 24
 
 var errUpdatesDisabled = &Error{CodeUpdate, "This box takes no updates: its program is of no signed release, or runs without --updates. Nothing was changed. Install the package or the program of a release on this machine, once."}
@@ -103,8 +104,8 @@ func (s *server) handleUpdateRequest(r *http.Request) (any, error) {
 	return s.handleUpdateStatus(r)
 }
 
-// handleUploadUpdate takes an update file from a program on this machine. It answers with a sentence,
-// as the door for a keeper does.
+// handleUploadUpdate accepts an update file from a client on this machine. It responds with a plain
+// text sentence, like the update endpoint for keepers.
 func (s *server) handleUploadUpdate(w http.ResponseWriter, r *http.Request) {
 	if s.Updates == nil {
 		http.Error(w, errUpdatesDisabled.Message, http.StatusUnprocessableEntity)
@@ -113,8 +114,9 @@ func (s *server) handleUploadUpdate(w http.ResponseWriter, r *http.Request) {
 	s.Updates.UploadHandler(func(http.ResponseWriter, *http.Request) bool { return true }).ServeHTTP(w, r)
 }
 
-// UpdateOnlyHandler is the interface of a box that is too old for its circle: it says who it is, takes
-// an update, and answers all else with why it does not.
+// UpdateOnlyHandler restricts the API for a box that is too old for its circle. The handler
+// describes the box and accepts updates. It answers all other requests with the reason for the
+// restriction.
 func UpdateOnlyHandler(fullAPI http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /v1/box", fullAPI)
@@ -126,17 +128,17 @@ func UpdateOnlyHandler(fullAPI http.Handler) http.Handler {
 	return mux
 }
 
-// UpdateStatus asks what runs, and what is decided about updates.
+// UpdateStatus returns the running release and the update settings.
 func (c *Client) UpdateStatus(ctx context.Context) (UpdateStatus, error) {
 	return fetchJSON[UpdateStatus](ctx, c, "GET", "/v1/update", nil)
 }
 
-// RequestUpdate installs from an address, pins or postpones.
+// RequestUpdate installs an update from a URL, pins the release, or postpones updates.
 func (c *Client) RequestUpdate(ctx context.Context, o UpdateRequest) (UpdateStatus, error) {
 	return fetchJSON[UpdateStatus](ctx, c, "POST", "/v1/update", o)
 }
 
-// UploadUpdate installs an update file, and returns what the box says.
+// UploadUpdate uploads and installs an update file. It returns the box's response message.
 func (c *Client) UploadUpdate(ctx context.Context, file io.Reader) (string, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPut, "http://redhen/v1/update", file)
 	if err != nil {

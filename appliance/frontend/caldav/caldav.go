@@ -1,13 +1,17 @@
-// Package caldav answers NamespaceCalDAV (RFC 4791) and NamespaceCardDAV (RFC 6352) from package organizer, with
-// sync-collection (RFC 6578) and extended MKCOL (RFC 5689). The paths are those of Nextcloud:
+// Package caldav serves NamespaceCalDAV (RFC 4791) and NamespaceCardDAV (RFC 6352) on top of package organizer. It
+// supports sync-collection (RFC 6578) and extended MKCOL (RFC 5689).
 //
-//	/, /principals/, /remote.php/dav/                     lead to the principal
-//	/remote.php/dav/principals/users/LOGIN/               the principal: leads to both homes
-//	/remote.php/dav/calendars/LOGIN/NAME/FILE             /Calendars/NAME/FILE of the person's space
-//	/remote.php/dav/addressbooks/users/LOGIN/NAME/FILE    /Contacts/NAME/FILE
+// The paths are the same as those of Nextcloud. Calendars and address books are stored in the
+// user's space, which is the tree of that user's files:
 //
-// What it does not do: invitations and free-busy, sharing, push, locks, COPY. An event or a card is always
-// answered whole and as it was stored: without expand, limits or a choice of lines, and in its own version of vCard.
+//	/, /principals/, /remote.php/dav/                   lead to the principal
+//	/remote.php/dav/principals/users/LOGIN/             the principal, which leads to both homes
+//	/remote.php/dav/calendars/LOGIN/NAME/FILE           /Calendars/NAME/FILE in the user's space
+//	/remote.php/dav/addressbooks/users/LOGIN/NAME/FILE  /Contacts/NAME/FILE in the user's space
+//
+// Invitations, free-busy queries, sharing, push, locks and COPY are not supported. An event or
+// contact is always returned in full and exactly as it was stored. The package does not expand or
+// limit recurrences, select individual properties, or convert between vCard versions.
 package caldav
 
 import (
@@ -24,39 +28,42 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// UserRequest is a request of somebody who is known.
+// UserRequest is an HTTP request from an authenticated user.
 type UserRequest struct {
 	Writer  http.ResponseWriter
 	Request *http.Request
-	// Login is the name in the person's paths, FullName the one that apps show.
+	// Login is the user's name in paths. FullName is the name that clients display.
 	Login, FullName string
-	// Files is the person's space.
+	// Files is the user's space.
 	Files *space.FS
-	// Translator are those of the person's language.
+	// Translator provides messages in the user's language.
 	Translator *i18n.Translator
 }
 
-// Handler answers for all people at one box.
+// Handler serves NamespaceCalDAV and NamespaceCardDAV for all users of one box.
 type Handler struct {
 	organizer *organizer.Organizer
 	timeZones ical.ZoneCache
 }
 
-// NewHandler returns the door to an organizer.
+// NewHandler returns a Handler that is backed by o.
 func NewHandler(o *organizer.Organizer) *Handler { return &Handler{organizer: o} }
 
-// A request is a call on its way.
+// requestState holds the state of a request while it is being handled.
 type requestState struct {
 	*Handler
 	UserRequest
 	target         resourcePath
-	recurrenceWork *ical.ExpansionBudget // on recurring events
+	recurrenceWork *ical.ExpansionBudget // recurrenceWork spent on expanding recurring events
 }
 
 func (q *requestState) ctx() context.Context { return q.Request.Context() }
 
-// Serve answers a call, or returns an error of package space or a *davxml.StatusError, and has then written nothing.
-// An answer that cannot be ended is broken off by a panic with http.ErrAbortHandler.
+// Serve handles a request. If it returns an error, it has written nothing. The error is one of
+// package space or a [*davxml.StatusError].
+//
+// If a response cannot be completed after it has been started, Serve aborts it by panicking with
+// [http.ErrAbortHandler].
 func (d *Handler) Serve(c UserRequest) error {
 	target, err := parseResourcePath(c.Request.URL.Path, c.Login)
 	if err != nil {
@@ -94,14 +101,17 @@ func (q *requestState) methodNotAllowed() error {
 	return newStatusError(http.StatusMethodNotAllowed, "")
 }
 
+// newStatusError returns an error with an HTTP status and, optionally, the XML of a failed
+// precondition.
 func newStatusError(status int, condition string) error {
 	return &davxml.StatusError{Status: status, Condition: condition}
 }
 
-// mapOrganizerError gives the errors of package organizer the preconditions that the protocols have for them.
+// mapOrganizerError maps the errors of package organizer to the precondition errors that NamespaceCalDAV and
+// NamespaceCardDAV define for them.
 func (q *requestState) mapOrganizerError(err error) error {
 	d := protocolNamesFor(q.target.kind)
-	if e, ok := errors.AsType[*organizer.UIDConflictError](err); ok { // not 403, at which DAVx5 ends the whole sync
+	if e, ok := errors.AsType[*organizer.UIDConflictError](err); ok { // 409 rather than 403, on which DAVx5 aborts the whole sync
 		href := davxml.HrefElement(q.target.collectionHref(q.target.collectionName) + e.Name)
 		return newStatusError(http.StatusConflict, "<"+d.xmlPrefix+"no-uid-conflict>"+href+"</"+d.xmlPrefix+"no-uid-conflict>")
 	}
@@ -118,7 +128,8 @@ func (q *requestState) mapOrganizerError(err error) error {
 	return err
 }
 
-// setWriteHeaders says in how many houses a write is, and where, if not at the place that was meant.
+// setWriteHeaders sets the response headers that report how many houses have a write and, if the
+// write became a conflict copy, the path of that copy.
 func (q *requestState) setWriteHeaders(a space.WriteResult) {
 	q.Writer.Header().Set("Redhen-Kept", strconv.Itoa(a.Copies))
 	if a.IsConflictCopy {
@@ -126,7 +137,8 @@ func (q *requestState) setWriteHeaders(a space.WriteResult) {
 	}
 }
 
-// respondToWrite answers a write: 201 when it made something, else 204.
+// respondToWrite sends the response to a successful write: 201 if the write created a resource, and
+// 204 otherwise.
 func (q *requestState) respondToWrite(a space.WriteResult, created bool) error {
 	q.setWriteHeaders(a)
 	q.Writer.WriteHeader(map[bool]int{true: http.StatusCreated, false: http.StatusNoContent}[created])

@@ -29,7 +29,7 @@ const (
 	personalAddressBook = addressBookHome + "Personal/"
 )
 
-// An app is a program of Robin's at the door of a box.
+// testClient sends requests to a Handler as the user Robin.
 type testClient struct {
 	t          testing.TB
 	handler    *caldav.Handler
@@ -43,13 +43,14 @@ func newTestClient(t testing.TB) *testClient {
 	return &testClient{t, caldav.NewHandler(organizer.New()), store, space.New(space.Config{Store: store, Account: "robin", Now: store.Now}), i18n.English()}
 }
 
-// A reply is an answer of the door; a refusal has its precondition as its body.
+// testResponse is a response of the Handler. For a rejected request, the body is the failed
+// precondition.
 type testResponse struct {
 	*httptest.ResponseRecorder
 	t testing.TB
 }
 
-// send sends a request; headers are names and values by turns.
+// send sends a request. The headers are given as alternating names and values.
 func (a *testClient) send(method, target, body string, headers ...string) testResponse {
 	r := httptest.NewRequestWithContext(a.t.Context(), method, (&url.URL{Path: target}).EscapedPath(), strings.NewReader(body))
 	for pair := range slices.Chunk(headers, 2) {
@@ -69,7 +70,7 @@ func (a *testClient) send(method, target, body string, headers ...string) testRe
 	return testResponse{w, a.t}
 }
 
-// expect insists on a status, and on pieces of the body.
+// expect checks the status code and that the body contains each of the substrings.
 func (r testResponse) expect(code int, substrings ...string) testResponse {
 	r.t.Helper()
 	if r.Code != code {
@@ -99,7 +100,8 @@ func responseHref(response *davxml.Element) string {
 	return href
 }
 
-// responseNames returns the last names of the responses, each with its status if it has one of its own.
+// responseNames returns the last path element of each response, separated by spaces. A response
+// that has its own status appears as "name=status".
 func (r testResponse) responseNames() string {
 	r.t.Helper()
 	var all []string
@@ -112,7 +114,8 @@ func (r testResponse) responseNames() string {
 	return strings.Join(all, " ")
 }
 
-// propValue returns a property that was found: its text, or else what it has in it, with spaces between.
+// propValue returns the value of a property that was found: its text, or else its child elements,
+// separated by spaces.
 func (r testResponse) propValue(href, local string) string {
 	r.t.Helper()
 	for _, e := range r.parseMultistatus().ChildrenNamed(davxml.NamespaceDAV, "response") {
@@ -149,7 +152,8 @@ func assertEqual[T any](t testing.TB, got, want T) {
 	}
 }
 
-// xmlDocument returns one in which DAV needs no prefix, and C, R, S and A are NamespaceCalDAV, NamespaceCardDAV, and Apple's two.
+// xmlDocument returns an XML document whose default namespace is DAV. The prefixes C and R stand
+// for NamespaceCalDAV and NamespaceCardDAV, and S and A for Apple's two namespaces.
 func xmlDocument(top, inner string) string {
 	return `<?xml version="1.0" encoding="UTF-8"?><` + top + ` xmlns="DAV:" xmlns:C="` + davxml.NamespaceCalDAV + `" xmlns:R="` + davxml.NamespaceCardDAV +
 		`" xmlns:S="` + davxml.NamespaceCalendarServer + `" xmlns:A="` + davxml.NamespaceAppleICal + `">` + inner + "</" + top + ">"
@@ -183,7 +187,7 @@ func (a *testClient) calendarQuery(filter string) testResponse {
 	return a.report(personalCalendar, "C:calendar-query", propElement("getetag")+`<C:filter><C:comp-filter name="VCALENDAR">`+filter+"</C:comp-filter></C:filter>")
 }
 
-// createItem puts a new item, and returns its ETag.
+// createItem creates an item with PUT and returns its ETag.
 func (a *testClient) createItem(target, file string) string {
 	a.t.Helper()
 	return a.send("PUT", target, file, "If-None-Match", "*").expect(http.StatusCreated).etag()

@@ -6,8 +6,9 @@ import (
 	"testing"
 )
 
-// The properties and their order were read in the source of DAVx5 (August 2026); the bodies of its
-// reports are those of the RFCs. The program itself was not run.
+// TestClient_DAVx5Requests replays the requests of DAVx5. The properties and their order come from
+// the DAVx5 source code (August 2026), and the report bodies come from the RFCs. The client itself
+// was not run.
 func TestClient_DAVx5Requests(t *testing.T) {
 	a := newTestClient(t)
 	r := a.propfind("/remote.php/dav", "0", "resourcetype displayname current-user-principal current-user-privilege-set C:calendar-home-set "+
@@ -50,8 +51,10 @@ func TestClient_DAVx5Requests(t *testing.T) {
 	a.send("DELETE", club, "").expect(204)
 }
 
-// Apple's source is closed, and its programs were not run. The questions for the principal are from logs in the
-// reports of other servers (Xandikos 166, sabre/dav 813, Radicale 1288, go-webdav 150); the rest is as such reports are remembered.
+// TestClient_AppleRequests replays the requests of Apple clients. Their source code is not public,
+// and the clients were not run. The requests for the principal come from logs in the bug reports of
+// other servers (Xandikos 166, sabre/dav 813, Radicale 1288, go-webdav 150). The other requests are
+// reconstructed from memory of such reports.
 func TestClient_AppleRequests(t *testing.T) {
 	a := newTestClient(t)
 	for _, path := range []string{"/", "/principals/", "/remote.php/dav/", principalPath} {
@@ -93,7 +96,8 @@ func TestClient_AppleRequests(t *testing.T) {
 	a.send("POST", calendarHome+"outbox/", "").expect(http.StatusMethodNotAllowed)
 }
 
-// Read in the source of Thunderbird's calendar (CalDavProvider, CalDavRequestHandlers). The program itself was not run.
+// TestClient_ThunderbirdRequests replays the requests of Thunderbird. They come from the source
+// code of its calendar (CalDavProvider, CalDavRequestHandlers). The client itself was not run.
 func TestClient_ThunderbirdRequests(t *testing.T) {
 	a := newTestClient(t)
 	r := a.propfind("/remote.php/dav/", "0", "resourcetype owner displayname current-user-principal current-user-privilege-set A:calendar-color C:calendar-home-set")
@@ -108,5 +112,5 @@ func TestClient_ThunderbirdRequests(t *testing.T) {
 	assertEqual(t, a.syncCollection(personalCalendar, r.syncToken()).responseNames(), "")
 	a.send("DELETE", personalCalendar+"a@b c.ics", "", "If-Match", etag).expect(204)
 	a.syncCollection(personalCalendar, r.syncToken()).expect(207, "<d:status>HTTP/1.1 404 Not Found</d:status></d:response>")
-	a.syncCollection(personalCalendar, "http://sabre.io/ns/sync/7").expect(403, "<d:valid-sync-token/>") // at any 4xx it begins anew
+	a.syncCollection(personalCalendar, "http://sabre.io/ns/sync/7").expect(403, "<d:valid-sync-token/>") // Thunderbird restarts the sync after any 4xx
 }

@@ -14,19 +14,23 @@ import (
 	"redhen/appliance/frontend/davxml"
 )
 
-// maxFilterElements is the most elements of a filter: each is tried on every line of every item.
+// maxFilterElements is the maximum number of elements in a filter. It is limited because each
+// element is tested against every line of every item.
 const maxFilterElements = 100
 
-// A filter is that of a query (RFC 4791 §9.7, RFC 6352 §10.5).
+// queryFilter is the parsed filter of a query report (RFC 4791 §9.7, RFC 6352 §10.5).
 type queryFilter struct {
-	// components is what can be told without the bytes: all that apps ask for when they sync.
+	// components holds the conditions that can be evaluated without reading an item's content.
+	// Clients use no others when they sync.
 	components []componentFilter
 	timeZone   *time.Location
-	// fullFilter is the whole filter if it asks for more than that, else nil.
+	// fullFilter is the complete filter if it has conditions beyond those in components. Otherwise
+	// it is nil.
 	fullFilter *davxml.Element
 }
 
-// A want is a kind of entry, in a span of time if spanned.
+// componentFilter matches one type of calendar component. If hasTimeRange is set, the component
+// must also overlap the time range.
 type componentFilter struct {
 	component    string
 	from, to     time.Time
@@ -65,7 +69,8 @@ func (q *requestState) parseFilter(c organizer.Collection, body *davxml.Element)
 	return f, nil
 }
 
-// violatedPrecondition returns the precondition that a filter does not meet, "" when it can be tried.
+// violatedPrecondition returns the name of the precondition that a filter violates, or "" if the
+// filter is supported.
 func violatedPrecondition(e *davxml.Element, remaining *int) string {
 	if e == nil {
 		return ""
@@ -84,7 +89,8 @@ func violatedPrecondition(e *davxml.Element, remaining *int) string {
 	return ""
 }
 
-// parseComponentFilter returns what a child of the filter for VCALENDAR wants, and whether that is all that it says.
+// parseComponentFilter parses a child of the VCALENDAR filter. complete reports whether the result
+// covers all conditions in the element.
 func parseComponentFilter(e *davxml.Element) (w componentFilter, complete bool, err error) {
 	kinds := []string{"VEVENT", "VTODO", "VJOURNAL"}
 	i := slices.IndexFunc(kinds, func(kind string) bool { return hasNameAttr(e, kind) })
@@ -100,7 +106,8 @@ func parseComponentFilter(e *davxml.Element) (w componentFilter, complete bool, 
 	return componentFilter{kinds[i], from, to, span != nil}, len(e.Children) == len(e.ChildrenNamed(davxml.NamespaceCalDAV, "time-range")), nil
 }
 
-// queryTimeZone returns the zone in which dates begin: that of the query, else that of the calendar, else UTC.
+// queryTimeZone returns the time zone in which dates without a time are interpreted. It uses the
+// zone of the query, or else the zone of the calendar, or else UTC.
 func (q *requestState) queryTimeZone(c organizer.Collection, body *davxml.Element) *time.Location {
 	text := cmp.Or(body.Child(davxml.NamespaceCalDAV, "timezone").Text(), davxml.InnerText(decodeStoredProps(c.Props)[calDAVName("calendar-timezone")]))
 	parts, _ := contentline.Parse([]byte(text), 10_000)
@@ -110,7 +117,8 @@ func (q *requestState) queryTimeZone(c organizer.Collection, body *davxml.Elemen
 	return cmp.Or(q.timeZones.Lookup(parts[0].Children[0].Get("TZID").Text()), time.UTC)
 }
 
-// matchesFilter reports whether the filter lets an item through. In doubt it does.
+// matchesFilter reports whether an item matches the filter. If that cannot be determined, the item
+// matches.
 func (q *requestState) matchesFilter(c organizer.Collection, it organizer.Item, f queryFilter) (bool, error) {
 	if err := q.ctx().Err(); err != nil {
 		return false, err

@@ -16,7 +16,8 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// headerETags returns the ETags of a header, with their quotes. A proxy that compresses calls them weak.
+// headerETags returns the ETags in a request header, including their quotes. It strips the weak
+// prefix, which a compressing proxy adds.
 func (q *requestState) headerETags(header string) (all []string) {
 	for _, value := range q.Request.Header.Values(header) {
 		for tag := range strings.SplitSeq(value, ",") {
@@ -45,11 +46,11 @@ func (q *requestState) handleGet() error {
 	header.Set("Content-Type", q.itemContentType(it))
 	header.Set("X-Content-Type-Options", "nosniff")
 	header.Set("Cache-Control", "private, no-cache")
-	http.ServeContent(q.Writer, q.Request, "", time.Time{}, bytes.NewReader(content)) // no date: two changes may be in one second
+	http.ServeContent(q.Writer, q.Request, "", time.Time{}, bytes.NewReader(content)) // no Last-Modified: two changes may fall in the same second
 	return nil
 }
 
-// handlePut goes by the bytes, whatever their Content-Type says.
+// handlePut stores an item. It judges the item by its content and ignores the Content-Type header.
 func (q *requestState) handlePut() error {
 	if q.target.level != levelItem {
 		return q.methodNotAllowed()
@@ -77,7 +78,7 @@ func (q *requestState) handlePut() error {
 	if err != nil {
 		return err
 	}
-	if !a.IsConflictCopy { // else the program fetches what stands there
+	if !a.IsConflictCopy { // without an ETag, the client fetches the current item
 		q.Writer.Header().Set("ETag", a.Info.ETag())
 	}
 	return q.respondToWrite(a, a.Created)
@@ -95,7 +96,7 @@ func (q *requestState) handleDelete() error {
 	switch tags := q.headerETags("If-Match"); {
 	case q.target.level == levelItem:
 		a, err = q.organizer.Remove(q.ctx(), q.Files, c, q.target.itemName, tags)
-	case len(tags) > 0 && !slices.Contains(tags, "*"): // a collection has no ETag here
+	case len(tags) > 0 && !slices.Contains(tags, "*"): // collections have no ETag here
 		err = space.ErrPrecondition
 	default:
 		a, err = q.Files.Remove(q.ctx(), c.Path, space.WriteOptions{})
@@ -106,7 +107,7 @@ func (q *requestState) handleDelete() error {
 	return q.respondToWrite(a, false)
 }
 
-// handleMove is how Apple's programs put an event into another calendar.
+// handleMove moves an item. Apple clients use MOVE to put an event into another calendar.
 func (q *requestState) handleMove() error {
 	if q.target.level != levelItem {
 		return q.methodNotAllowed()
@@ -125,13 +126,14 @@ func (q *requestState) handleMove() error {
 		return space.ErrPrecondition
 	}
 	if err != nil {
-		q.target.collectionName = to.Collection.Name // where a UID is in the way
+		q.target.collectionName = to.Collection.Name // a UID conflict is reported in the destination collection
 		return err
 	}
 	return q.respondToWrite(a, a.Created)
 }
 
-// resolveDestination goes by the path alone: proxies rename hosts.
+// resolveDestination resolves the Destination header. It uses only the path, because proxies
+// rewrite host names.
 func (q *requestState) resolveDestination() (organizer.ItemLocation, error) {
 	u, err := url.Parse(q.Request.Header.Get("Destination"))
 	if err != nil || u.Path == "" {

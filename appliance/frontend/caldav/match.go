@@ -15,9 +15,12 @@ func supportedCollations() []string {
 	return []string{"i;ascii-casemap", "i;octet", "i;unicode-casemap"}
 }
 
+// hasNameAttr reports whether the name attribute of e equals name, ignoring case.
 func hasNameAttr(e *davxml.Element, name string) bool { return strings.EqualFold(e.Attr("name"), name) }
 
-// evalTests reports whether the tests in an element are met: all of them, but in NamespaceCardDAV any unless it says otherwise.
+// evalTests reports whether the child tests of a filter element are satisfied. By default, NamespaceCalDAV
+// requires all tests to pass and NamespaceCardDAV requires any one. The "test" attribute overrides the
+// default.
 func evalTests(e *davxml.Element, passes func(test *davxml.Element) bool) bool {
 	if test := e.Attr("test"); len(e.Children) > 0 && (test == "anyof" || test == "" && e.Name.Space == davxml.NamespaceCardDAV) {
 		return slices.ContainsFunc(e.Children, passes)
@@ -25,7 +28,8 @@ func evalTests(e *davxml.Element, passes func(test *davxml.Element) bool) bool {
 	return !slices.ContainsFunc(e.Children, func(test *davxml.Element) bool { return !passes(test) })
 }
 
-// matchAny reports whether one of those that a test names meets it, or there is none and the test wants that.
+// matchAny reports whether any candidate that the test names satisfies the test. For an
+// is-not-defined test, it reports whether the test names no candidate.
 func matchAny[T any](test *davxml.Element, candidates []T, isNamed func(T) bool, matches func(*davxml.Element, T) bool) bool {
 	if test.Child(test.Name.Space, "is-not-defined") != nil {
 		return !slices.ContainsFunc(candidates, isNamed)
@@ -33,7 +37,8 @@ func matchAny[T any](test *davxml.Element, candidates []T, isNamed func(T) bool,
 	return slices.ContainsFunc(candidates, func(x T) bool { return isNamed(x) && matches(test, x) })
 }
 
-// matchComponent tries a filter or a comp-filter on a part. Spans of time are not its matter: they are met.
+// matchComponent evaluates a filter or comp-filter element against a component. It does not
+// evaluate time ranges and treats them as satisfied.
 func matchComponent(e *davxml.Element, p *contentline.Component) bool {
 	return evalTests(e, func(test *davxml.Element) bool {
 		switch test.Name.Local {
@@ -66,7 +71,8 @@ func matchParam(e *davxml.Element, p contentline.Param) bool {
 	})
 }
 
-// matchText tries a text-match on values, of which one is enough. Only i;octet tells capitals from small letters.
+// matchText evaluates a text-match element against values, of which one must match. Only the
+// collation i;octet is case-sensitive.
 func matchText(e *davxml.Element, values ...string) bool {
 	fold := func(s string) string { return cases.Fold().String(norm.NFC.String(s)) }
 	if e.Attr("collation") == "i;octet" {

@@ -14,12 +14,12 @@ const (
 	principalsPath = davRootPath + "/principals/users"
 )
 
-// A dialect is what NamespaceCalDAV and NamespaceCardDAV call by different names.
+// protocolNames holds the names that differ between NamespaceCalDAV and NamespaceCardDAV.
 type protocolNames struct {
-	homesPath            string // the path that the person's name follows
-	namespace, xmlPrefix string // of its elements
-	collectionType       string // the type of one, and how its reports begin
-	dataProp             string // the property that holds an item's bytes
+	homesPath            string // parent path of the users' home collections
+	namespace, xmlPrefix string // XML namespace and prefix of the protocol's elements
+	collectionType       string // resource type of a collection; also prefixes report names
+	dataProp             string // property that holds the content of an item
 	mediaType            string
 }
 
@@ -30,28 +30,29 @@ func protocolNamesFor(kind organizer.CollectionKind) protocolNames {
 	return protocolNames{davRootPath + "/calendars", davxml.NamespaceCalDAV, "cal:", "calendar", "calendar-data", "text/calendar"}
 }
 
-// A level is what a path stands for.
+// pathLevel is the kind of resource that a path refers to.
 type pathLevel int
 
 const (
-	levelAncestor pathLevel = iota // to the principal or to a home
+	levelAncestor pathLevel = iota // an ancestor of the principal or of a home
 	levelPrincipal
 	levelHome
 	levelCollection
 	levelItem
 )
 
-// An address is a path of this door, taken apart.
+// resourcePath is a parsed NamespaceCalDAV or NamespaceCardDAV request path.
 type resourcePath struct {
 	level pathLevel
-	// basePath is the path down to the home at most, as it was asked for, with a slash at its end.
+	// basePath is the path as requested, truncated after the home collection. It ends with a slash.
 	basePath string
 	kind     organizer.CollectionKind
-	// collectionName is that of the collection, file that of the item.
+	// collectionName is the name of the collection, and itemName is the file name of the item.
 	collectionName, itemName string
 }
 
-// parseResourcePath takes a path apart; one that is not the person's is space.ErrNotFound.
+// parseResourcePath parses a request path. It returns [space.ErrNotFound] for a path that does not
+// belong to the user.
 func parseResourcePath(path, login string) (resourcePath, error) {
 	path, err := space.Clean(path)
 	if err != nil {
@@ -86,7 +87,8 @@ func (a resourcePath) href() string {
 	return a.collectionHref(a.collectionName) + a.itemName
 }
 
-// loadCollection returns the one that the request is for, or in.
+// loadCollection returns the collection that the request addresses or that contains the addressed
+// item.
 func (q *requestState) loadCollection() (organizer.Collection, error) {
 	return q.organizer.Collection(q.ctx(), q.Files, q.target.kind, q.target.collectionName)
 }

@@ -9,13 +9,14 @@ import (
 	"redhen/appliance/frontend/davxml"
 )
 
-// A resource is a path with its properties, as XML.
+// davResource is a path together with its properties, whose values are XML.
 type davResource struct {
 	href  string
 	props map[xml.Name]string
 }
 
-// defaultPropNames returns the properties that are told when none is named (RFC 4918 §9.1), or all for who wants only names.
+// defaultPropNames returns the properties to report if the request names none (RFC 4918 §9.1). For
+// a propname request, it returns all properties.
 func (r davResource) defaultPropNames(requested davxml.PropRequest) []xml.Name {
 	if len(requested.Names) > 0 {
 		return nil
@@ -27,14 +28,15 @@ func (r davResource) defaultPropNames(requested davxml.PropRequest) []xml.Name {
 	})
 }
 
-// An answer is a multistatus on its way.
+// multistatusWriter writes a multistatus response.
 type multistatusWriter struct {
 	*davxml.MultistatusWriter
 	requested   davxml.PropRequest
-	commonProps map[xml.Name]string // what all resources have
+	commonProps map[xml.Name]string // properties that all resources have
 }
 
-// beginMultistatus answers 207; the resources are those that may have properties of other namespaces than the known ones.
+// beginMultistatus starts a 207 response. The caller must pass every resource that may have
+// properties in namespaces other than the predefined ones.
 func (q *requestState) beginMultistatus(requested davxml.PropRequest, resources ...davResource) multistatusWriter {
 	var extraNames []xml.Name
 	for _, r := range resources {
@@ -57,7 +59,7 @@ func (a multistatusWriter) writeResource(r davResource) {
 	})
 }
 
-// handlePropfind takes every Depth but 0 for 1.
+// handlePropfind handles PROPFIND. It treats every Depth other than 0 as 1.
 func (q *requestState) handlePropfind() error {
 	body, err := davxml.ReadBody(q.Request)
 	if err != nil {
@@ -79,7 +81,8 @@ func (q *requestState) handlePropfind() error {
 	return nil
 }
 
-// loadResources returns what has the path of the request, and if deep what is in it.
+// loadResources returns the resource at the request path and, if withChildren is set, its direct
+// children.
 func (q *requestState) loadResources(requested davxml.PropRequest, withChildren bool) ([]davResource, []organizer.Item, error) {
 	switch q.target.level {
 	case levelAncestor, levelPrincipal:
@@ -128,7 +131,8 @@ func (q *requestState) loadHomeResources(requested davxml.PropRequest, withChild
 	return all, nil
 }
 
-// needsSyncToken reports whether the items of collections must be listed to answer.
+// needsSyncToken reports whether the request asks for a sync token or ctag, which requires listing
+// the items of each collection.
 func needsSyncToken(requested davxml.PropRequest) bool {
 	return len(requested.Names) == 0 || slices.ContainsFunc(requested.Names, func(n xml.Name) bool {
 		return n == davName("sync-token") || n == davxml.Name(davxml.NamespaceCalendarServer, "getctag")

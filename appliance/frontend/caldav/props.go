@@ -12,7 +12,7 @@ import (
 	"redhen/appliance/frontend/davxml"
 )
 
-// syncTokenPrefix makes a URI of a token, as RFC 6578 wants it.
+// syncTokenPrefix turns a sync token into a URI, as RFC 6578 requires.
 const syncTokenPrefix = "urn:redhen:sync:"
 
 func davName(local string) xml.Name    { return davxml.Name(davxml.NamespaceDAV, local) }
@@ -22,7 +22,7 @@ func compareXMLNames(a, b xml.Name) int {
 	return cmp.Or(cmp.Compare(a.Space, b.Space), cmp.Compare(a.Local, b.Local))
 }
 
-// wrapEach returns every word between two pieces of XML.
+// wrapEach wraps each value in the XML fragments before and after, and concatenates the results.
 func wrapEach(before string, values []string, after string) string {
 	return before + strings.Join(values, after+before) + after
 }
@@ -39,7 +39,8 @@ func (q *requestState) principalHref() string {
 	return davxml.HrefElement(principalsPath + "/" + q.Login + "/")
 }
 
-// commonProps are those that every path has; Apple's programs ask for the principal at all of them.
+// commonProps returns the properties that every resource has. Apple clients ask for the principal
+// at every path.
 func (q *requestState) commonProps() map[xml.Name]string {
 	return map[xml.Name]string{
 		davName("current-user-principal"):     q.principalHref(),
@@ -49,7 +50,8 @@ func (q *requestState) commonProps() map[xml.Name]string {
 	}
 }
 
-// principalResource is the principal, or a folder on the way to it, which names the homes too: some programs ask no further.
+// principalResource returns the principal or one of its ancestors. The ancestors name the home
+// collections too, because some clients look no further.
 func (q *requestState) principalResource() davResource {
 	home := func(kind organizer.CollectionKind) string {
 		return davxml.HrefElement(protocolNamesFor(kind).homesPath + "/" + q.Login + "/")
@@ -66,7 +68,7 @@ func (q *requestState) principalResource() davResource {
 		props[davName("resourcetype")] += "<d:principal/>"
 		props[davName("displayname")] = davxml.EscapeText(cmp.Or(q.FullName, q.Login))
 		props[davName("group-membership")] = ""
-		props[calDAVName("calendar-user-address-set")] = q.principalHref() // redhen knows nobody's mail address
+		props[calDAVName("calendar-user-address-set")] = q.principalHref() // redhen does not know users' email addresses
 		props[calDAVName("calendar-user-type")] = "INDIVIDUAL"
 		props[davxml.Name(davxml.NamespaceCalendarServer, "calendar-proxy-read-for")] = ""
 		props[davxml.Name(davxml.NamespaceCalendarServer, "calendar-proxy-write-for")] = ""
@@ -91,7 +93,8 @@ func (q *requestState) collectionResource(c organizer.Collection, token string) 
 	props[davxml.Name(d.namespace, "max-resource-size")] = strconv.Itoa(organizer.MaxItemBytes)
 	props[davxml.Name(d.namespace, "supported-collation-set")] = wrapEach("<"+d.xmlPrefix+"supported-collation>", supportedCollations(), "</"+d.xmlPrefix+"supported-collation>")
 	if c.Kind == organizer.KindAddressBook {
-		// 4.0 is taken too. Were it offered, DAVx5 would write it, and iPhones read its photos and groups badly.
+		// vCard 4.0 is accepted but not advertised. If it were advertised, DAVx5 would write it,
+		// and iPhones handle its photos and groups poorly.
 		props[davxml.Name(d.namespace, "supported-address-data")] = `<card:address-data-type content-type="text/vcard" version="3.0"/>`
 		return davResource{q.target.collectionHref(c.Name), props}
 	}
@@ -103,7 +106,8 @@ func (q *requestState) collectionResource(c organizer.Collection, token string) 
 	return davResource{q.target.collectionHref(c.Name), props}
 }
 
-// displayName is that of a collection; the one that everybody has at first is called as on the pages.
+// displayName returns the display name of a collection. The default collection that every user
+// starts with has the same translated name as in the web interface.
 func (q *requestState) displayName(c organizer.Collection) string {
 	if c.Title == organizer.DefaultCollectionName && len(c.Props[organizer.TitleProp]) == 0 {
 		return q.Translator.Translate("agenda.personal")

@@ -37,7 +37,8 @@ func (q *requestState) handleReport() error {
 	return newStatusError(http.StatusForbidden, "<d:supported-report/>")
 }
 
-// handlePrincipalReport answers what Apple's programs ask about other people: there are none to be found.
+// handlePrincipalReport handles reports on a principal, its ancestors or a home. Apple clients use
+// these reports to search for other users, and they always find none.
 func (q *requestState) handlePrincipalReport(body *davxml.Element) error {
 	switch {
 	case body.Is(davxml.NamespaceDAV, "expand-property") && q.target.level <= levelPrincipal:
@@ -67,7 +68,7 @@ func (q *requestState) handleMultiget(c organizer.Collection, body *davxml.Eleme
 	var rows []reportRow
 	for _, href := range body.ChildrenNamed(davxml.NamespaceDAV, "href") {
 		u, err := q.Request.URL.Parse(href.Text())
-		if err != nil { // a percent sign that a program has not escaped
+		if err != nil { // the client did not escape a percent sign
 			u = &url.URL{Path: href.Text()}
 		}
 		r := reportRow{href: u.Path, status: http.StatusNotFound}
@@ -79,7 +80,8 @@ func (q *requestState) handleMultiget(c organizer.Collection, body *davxml.Eleme
 	return q.writeReport(c, davxml.ParsePropRequest(body), rows, "")
 }
 
-// handleSyncCollection tells all that has changed, whatever limit is asked for.
+// handleSyncCollection handles the sync-collection report. It returns all changes and ignores any
+// limit in the request.
 func (q *requestState) handleSyncCollection(c organizer.Collection, body *davxml.Element) (err error) {
 	var state organizer.Snapshot
 	var deleted []string
@@ -92,7 +94,7 @@ func (q *requestState) handleSyncCollection(c organizer.Collection, body *davxml
 		return err
 	}
 	var rows []reportRow
-	for _, name := range deleted { // first: another file may have the UID of one by now
+	for _, name := range deleted { // deletions come first: another file may have reused the UID
 		rows = append(rows, reportRow{href: q.target.collectionHref(c.Name) + name, status: http.StatusNotFound})
 	}
 	return q.writeReport(c, davxml.ParsePropRequest(body), append(rows, q.rowsForItems(state.Items)...), "<d:sync-token>"+syncTokenPrefix+state.Token+"</d:sync-token>")
@@ -126,7 +128,8 @@ func (q *requestState) handleQuery(c organizer.Collection, body *davxml.Element)
 	return q.writeReport(c, davxml.ParsePropRequest(body), q.applyResultLimit(q.rowsForItems(found), body), "")
 }
 
-// applyResultLimit ends the rows of an address book where the query says so (RFC 6352 §8.6.2).
+// applyResultLimit truncates the results of an address book query to the limit that the query
+// specifies (RFC 6352 §8.6.2).
 func (q *requestState) applyResultLimit(rows []reportRow, body *davxml.Element) []reportRow {
 	limit, err := strconv.Atoi(body.Child(davxml.NamespaceCardDAV, "limit").Child(davxml.NamespaceCardDAV, "nresults").Text())
 	if err != nil || limit <= 0 || len(rows) <= limit {

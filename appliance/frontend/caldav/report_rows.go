@@ -10,15 +10,16 @@ import (
 	"redhen/appliance/frontend/davxml"
 )
 
-// readAheadBytes is how many bytes of items are read before an answer begins.
+// readAheadBytes is the number of bytes of item content that are read before the response is
+// started.
 const readAheadBytes = 8 << 20
 
-// A row is one response of a report.
+// reportRow is one response element of a report.
 type reportRow struct {
 	href      string
-	status    int // 0 for an item
+	status    int // 0 if the row describes an item
 	item      organizer.Item
-	needsLoad bool // only the item's name is known
+	needsLoad bool // only the item's name is known so far
 	content   []byte
 }
 
@@ -30,8 +31,9 @@ func (q *requestState) rowsForItems(items []organizer.Item) []reportRow {
 	return rows
 }
 
-// writeReport answers a report. An item whose bytes cannot be had now fails all of it: a program would pass
-// over that one, keep the token, and never ask again.
+// writeReport writes the response to a report. If the content of any item is currently unavailable,
+// the whole report fails. Otherwise a client would skip that item, save the sync token, and never
+// request the item again.
 func (q *requestState) writeReport(c organizer.Collection, requested davxml.PropRequest, rows []reportRow, trailerXML string) error {
 	d := protocolNamesFor(c.Kind)
 	data := davxml.Name(d.namespace, d.dataProp)
@@ -62,7 +64,7 @@ func (q *requestState) writeReport(c organizer.Collection, requested davxml.Prop
 	return nil
 }
 
-// loadRow reads the item of a row if that is needed.
+// loadRow reads the item of a row if the response needs it.
 func (q *requestState) loadRow(c organizer.Collection, r *reportRow, withData bool) (err error) {
 	if r.status != 0 || !withData && !r.needsLoad {
 		return nil
@@ -71,7 +73,7 @@ func (q *requestState) loadRow(c organizer.Collection, r *reportRow, withData bo
 	switch {
 	case errors.Is(err, space.ErrNotFound):
 		r.status = http.StatusNotFound
-	case errors.Is(err, space.ErrContentLost): // they never come, and the others must
+	case errors.Is(err, space.ErrContentLost): // permanently lost; must not block the other items
 		r.status = http.StatusInternalServerError
 	default:
 		return err

@@ -29,14 +29,16 @@ func TestSyncCollection_ReportsChanges(t *testing.T) {
 		assertEqual(t, r.responseNames(), "breaks.ics=404 goes.ics=404 changes.ics new.ics")
 		assertEqual(t, a.syncCollection(personalCalendar, r.syncToken()).responseNames(), "")
 
-		a.handler = caldav.NewHandler(organizer.New()) // another house, or this one after a start
+		a.handler = caldav.NewHandler(organizer.New()) // simulates another house, or this box after a restart
 		assertEqual(t, a.syncCollection(personalCalendar, r.syncToken()).responseNames(), "")
 		a.syncCollection(personalCalendar, token).expect(403, "valid-sync-token")
 		a.syncCollection(personalAddressBook, r.syncToken()).expect(403, "valid-sync-token")
 	}
 }
 
-// The program that brought it has it, though no list ever had.
+// TestSyncCollection_ReportsItemCreatedAndDeletedBetweenSyncs checks that a deletion is reported
+// for an item that was created and deleted between two syncs. The client that uploaded the item has
+// it, although no listing ever contained it.
 func TestSyncCollection_ReportsItemCreatedAndDeletedBetweenSyncs(t *testing.T) {
 	a := newTestClient(t)
 	token := a.syncCollection(personalCalendar, "").syncToken()

@@ -13,18 +13,22 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// Keys of stored properties, beside those of package organizer.
+// Keys of stored properties, in addition to those of package organizer.
 const (
-	// deadPropKeyPrefix begins the key of one that means nothing here; its namespace, a space and its name follow. Its value is XML.
+	// deadPropKeyPrefix starts the key of a dead property, which this package stores without
+	// interpreting it. The namespace, a space character and the local name follow. The value is
+	// XML.
 	deadPropKeyPrefix = "caldav "
-	// componentsPropKey names what a calendar was made for, with spaces between.
+	// componentsPropKey holds the component types for which a calendar was created, separated by
+	// spaces.
 	componentsPropKey = "caldav.components"
 )
 
-// maxPropChanges is how many properties one request changes.
+// maxPropChanges is the maximum number of properties that one request may change.
 const maxPropChanges = 64
 
-// plainTextPropKeys returns the keys of the properties that pages show too. Their values are plain text.
+// plainTextPropKeys maps the properties that the web interface also displays to their storage keys.
+// Their values are plain text.
 func plainTextPropKeys() map[xml.Name]string {
 	return map[xml.Name]string{
 		davName("displayname"): organizer.TitleProp,
@@ -33,7 +37,7 @@ func plainTextPropKeys() map[xml.Name]string {
 	}
 }
 
-// decodeStoredProps returns those that programs have set.
+// decodeStoredProps returns the properties that clients have set.
 func decodeStoredProps(stored map[string][]byte) map[xml.Name]string {
 	props := map[xml.Name]string{}
 	for key, value := range stored {
@@ -50,7 +54,8 @@ func decodeStoredProps(stored map[string][]byte) map[xml.Name]string {
 	return props
 }
 
-// supportedComponents returns what a calendar is for. It tells apps where to offer it; whatever they put there is kept.
+// supportedComponents returns the component types for which a calendar is intended. The list only
+// tells clients where to offer the calendar. Components of any type are stored.
 func supportedComponents(c organizer.Collection) []string {
 	all := []string{"VEVENT", "VTODO", "VJOURNAL"}
 	chosen := slices.DeleteFunc(slices.Clone(all), func(s string) bool { return !strings.Contains(string(c.Props[componentsPropKey]), s) })
@@ -60,7 +65,7 @@ func supportedComponents(c organizer.Collection) []string {
 	return chosen
 }
 
-// isProtectedProp reports whether a property is one that this door works out.
+// isProtectedProp reports whether this package computes a property, so that clients cannot set it.
 func isProtectedProp(n xml.Name) bool {
 	computed := map[string]string{
 		davxml.NamespaceDAV: "resourcetype getetag getcontenttype getcontentlength getlastmodified sync-token supported-report-set owner " +
@@ -72,9 +77,9 @@ func isProtectedProp(n xml.Name) bool {
 	return slices.Contains(strings.Fields(computed[n.Space]), n.Local)
 }
 
-// A change is the properties that a request sets and removes.
+// propUpdate holds the properties that a request sets and removes.
 type propUpdate struct {
-	props              map[string][]byte // by their keys; nil for one that is removed
+	props              map[string][]byte // by storage key; nil removes a property
 	accepted, rejected []xml.Name
 }
 
@@ -102,7 +107,7 @@ func (c *propUpdate) add(p *davxml.Element, remove bool) {
 	}
 	key, isPlainText := plainTextPropKeys()[p.Name]
 	value := []byte(p.Text())
-	if !isPlainText { // behind a space, so that an empty one is still there
+	if !isPlainText { // the leading space keeps an empty value from being removed
 		key, value = deadPropKeyPrefix+p.Name.Space+" "+p.Name.Local, []byte(" "+p.InnerXML())
 	}
 	if remove || len(value) == 0 {
@@ -111,7 +116,8 @@ func (c *propUpdate) add(p *davxml.Element, remove bool) {
 	c.props[key], c.accepted = value, append(c.accepted, p.Name)
 }
 
-// handleProppatch changes all properties or none. Apple's programs keep their default alarms at a home.
+// handleProppatch changes either all requested properties or none. It also accepts a home
+// collection, where Apple clients store their default alarms.
 func (q *requestState) handleProppatch() error {
 	body, err := davxml.ReadBody(q.Request)
 	if err != nil {
@@ -146,7 +152,8 @@ func (q *requestState) handleProppatch() error {
 	return nil
 }
 
-// folderPath returns the path in the space of a home or a collection; else "".
+// folderPath returns the path in the space of the addressed home or collection. It returns "" for
+// any other resource.
 func (q *requestState) folderPath() (string, error) {
 	switch q.target.level {
 	case levelHome:
@@ -159,7 +166,8 @@ func (q *requestState) folderPath() (string, error) {
 	return "", nil
 }
 
-// handleMakeCollection makes a calendar or an address book, whichever its home holds.
+// handleMakeCollection creates a calendar or an address book, depending on the home in which it is
+// created.
 func (q *requestState) handleMakeCollection() error {
 	d := protocolNamesFor(q.target.kind)
 	if q.target.level < levelCollection {
@@ -186,8 +194,9 @@ func (q *requestState) handleMakeCollection() error {
 	return q.respondToWrite(a, true)
 }
 
-// initialProps returns the properties with which a collection is to be made. A type that is not
-// that of its home is refused: Apple's programs would make a subscription so, and find an empty calendar.
+// initialProps returns the properties with which a collection is created. It rejects a resource
+// type that does not match the home. Apple clients try to create a subscription that way, and would
+// then find an empty calendar.
 func (q *requestState) initialProps(body *davxml.Element) (map[string][]byte, error) {
 	c, err := parsePropUpdate(body)
 	if err != nil {

@@ -36,7 +36,8 @@ func TestMakeCollection_ValidatesRequest(t *testing.T) {
 	assertEqual(t, a.propfind(calendarHome, "1", "displayname").responseNames(), "robin a")
 }
 
-// Whatever is sent, the door does not fail from inside, and what it has stored can be read.
+// FuzzAnyDocument checks that no request body causes an internal error and that whatever was stored
+// can be read back.
 func FuzzAnyDocument(f *testing.F) {
 	f.Add(xmlDocument("propertyupdate", `<set><prop><x:a xmlns:x="urn:x" b="1">c<x:d x:e="" xml:lang="en"/><x:1/></x:a><xml:b/></prop></set>`))
 	f.Add(xmlDocument("C:calendar-query", `<C:filter><C:comp-filter name="VCALENDAR"><C:comp-filter name="VEVENT"><C:time-range end="00010101T000000Z"/><C:prop-filter name="UID"/></C:comp-filter></C:comp-filter></C:filter><C:timezone>BEGIN:A</C:timezone>`))

@@ -11,7 +11,7 @@ import (
 	"redhen/provision/ident"
 )
 
-// fakeAlbums gives the person two albums: to one they add, at the other they look.
+// fakeAlbums gives the user two albums. The user may add to the first and only view the second.
 type fakeAlbums struct{ fakeSpaces }
 
 const weddingAlbumPath = "/Hochzeit%20&%20Fest"
@@ -31,7 +31,8 @@ func (f fakeAlbums) Space(ctx context.Context, a ident.AccountID, name string) (
 	return space.New(space.Config{Store: f.fakeSpaces[name], Account: a, OwnFilesOnly: true, ReadOnly: name == "album.2"}), nil
 }
 
-// newServerWithAlbums returns a client of /dav/ itself, and the first album as somebody else has it.
+// newServerWithAlbums returns a client for /dav/ itself, and another user's view of the first
+// album.
 func newServerWithAlbums(t *testing.T) (d *testServer, otherUsersView *space.FS) {
 	all := fakeAlbums{fakeSpaces{"anna": spacetest.New(t), "album.1": spacetest.New(t), "album.2": spacetest.New(t)}}
 	d = startTestServer(t, all.fakeSpaces["anna"], Config{Auth: NewPasswordAuthenticator(fakeCredentials{}, testRealm, nil), Spaces: all, Albums: all})

@@ -22,35 +22,38 @@ import (
 	"redhen/raftnode"
 )
 
-// nonceLifetime is how long a Digest nonce may be used; after it the client gets a new
-// one without asking its person.
+// nonceLifetime is how long a Digest nonce is valid. After that, the client obtains a new nonce
+// without prompting the user.
 const nonceLifetime = 10 * time.Minute
 
-// CredentialStore are the passwords of the circle, as far as a door may know them.
+// CredentialStore gives a frontend the limited access to the circle's passwords that it needs for
+// authentication.
 type CredentialStore interface {
-	// CheckPassword returns the account if the password is that of the name or of one of its
-	// devices. Both are the bytes that a program sent, in whatever coding its system writes.
-	// Any error but account.ErrWrongCredentials says that the password was not looked at.
+	// CheckPassword returns the account if password is the user's own password or one of the user's
+	// app passwords. Name and password are the raw bytes that the client sent, in whatever
+	// character encoding its system uses. Any error other than [account.ErrWrongCredentials] means
+	// that the password was not checked.
 	CheckPassword(ctx context.Context, name, password string) (ident.AccountID, error)
-	// DigestHashes returns the account of a name and, for each of its device passwords,
-	// the MD5 of "name:realm:password" (HA1 of RFC 7616) as 32 hex digits; none when
-	// there is no such name.
+	// DigestHashes returns the account with the given name and one hash for each of its app
+	// passwords. Each hash is the MD5 of "name:realm:password" (HA1 in RFC 7616) as 32 hex digits.
+	// It returns no hashes if the name is unknown.
 	DigestHashes(ctx context.Context, name, realm string) (ident.AccountID, []string)
 }
 
-// PasswordAuthenticator is Basic (RFC 7617) and Digest (RFC 7616, MD5, for Windows refuses Basic
-// over plain http) over Secrets.
+// PasswordAuthenticator implements Basic (RFC 7617) and Digest (RFC 7616, with MD5) authentication
+// on top of a [CredentialStore]. Digest is needed because Windows refuses to use Basic over plain
+// HTTP.
 type PasswordAuthenticator struct {
 	credentials CredentialStore
 	realm       string
-	nonceKey    [32]byte // of the nonces; drawn at start, so that nonces need no memory
+	nonceKey    [32]byte // random per process, so that nonces need not be stored
 	now         func() time.Time
 }
 
 var _ Authenticator = (*PasswordAuthenticator)(nil)
 
-// NewPasswordAuthenticator returns an Authenticator. The realm is part of every stored Digest
-// secret and may never change; now is the clock, nil for time.Now.
+// NewPasswordAuthenticator returns an [Authenticator] that checks passwords against s. The realm is
+// part of every stored Digest secret and must never change. If now is nil, time.Now is used.
 func NewPasswordAuthenticator(s CredentialStore, realm string, now func() time.Time) *PasswordAuthenticator {
 	if now == nil {
 		now = time.Now
@@ -60,7 +63,8 @@ func NewPasswordAuthenticator(s CredentialStore, realm string, now func() time.T
 	return p
 }
 
-// Authenticate reads the Authorization header, and challenges if it is missing or wrong.
+// Authenticate checks the Authorization header. If the header is missing or wrong, it adds
+// challenges to respHeader.
 func (p *PasswordAuthenticator) Authenticate(respHeader http.Header, r *http.Request) (ident.AccountID, error) {
 	scheme, rest, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	byDigest, stale := strings.EqualFold(scheme, "Digest"), false
@@ -81,8 +85,9 @@ func (p *PasswordAuthenticator) Authenticate(respHeader http.Header, r *http.Req
 	return "", account.ErrWrongCredentials
 }
 
-// WriteAuthError answers for an error of Authenticate; login is the key of the words for a wrong
-// password. Only that is 401, at which programs forget the password that they have.
+// WriteAuthError writes the response for an error from Authenticate. wrongPasswordKey is the
+// message key for a wrong password. Only a wrong password results in status 401, because clients
+// discard their saved password when they get that status.
 func WriteAuthError(w http.ResponseWriter, translator *i18n.Translator, err error, wrongPasswordKey string) {
 	switch wait, _ := account.RetryDelay(err); {
 	case errors.Is(err, account.ErrWrongCredentials):
@@ -95,7 +100,7 @@ func WriteAuthError(w http.ResponseWriter, translator *i18n.Translator, err erro
 	}
 }
 
-// digestChallenge asks for Digest; stale means that only the nonce was wrong.
+// digestChallenge returns a Digest challenge. stale tells the client that only the nonce was wrong.
 func (p *PasswordAuthenticator) digestChallenge(stale bool) string {
 	challenge := `Digest realm="` + p.realm + `", qop="auth", algorithm=MD5, nonce="` + p.newNonce(p.now()) + `"`
 	if stale {
@@ -104,10 +109,12 @@ func (p *PasswordAuthenticator) digestChallenge(stale bool) string {
 	return challenge
 }
 
-// shouldOfferDigest reports whether a program may log in by Digest. Whoever is offered both
-// takes it, but it knows only the passwords that were made for programs: a file manager
-// would refuse the one by which its person logs in everywhere else. So it is offered to
-// Windows, which takes nothing else over plain http, and to tools that are told what to use.
+// shouldOfferDigest reports whether the client should be offered Digest authentication.
+//
+// A client that is offered both schemes chooses Digest, but Digest works only with app passwords. A
+// file manager would then fail with the password that the user logs in with everywhere else. Digest
+// is therefore offered only to Windows, which accepts nothing else over plain HTTP, and to tools
+// whose users choose the scheme explicitly.
 func shouldOfferDigest(r *http.Request) bool {
 	agent := strings.ToLower(r.UserAgent())
 	if strings.HasPrefix(agent, "microsoft") {
@@ -118,7 +125,9 @@ func shouldOfferDigest(r *http.Request) bool {
 	}, func(tool string) bool { return strings.HasPrefix(agent, tool) })
 }
 
-// verifyDigest judges a Digest header; stale means that all was right but the nonce is too old.
+// verifyDigest verifies the parameters of a Digest Authorization header. stale reports that the
+// client should retry with a new nonce, because the nonce has expired or was not issued by this
+// process.
 func (p *PasswordAuthenticator) verifyDigest(r *http.Request, params map[string]string) (id ident.AccountID, ok, stale bool) {
 	alg := params["algorithm"]
 	if params["realm"] != p.realm || params["qop"] != "auth" || alg != "" && !strings.EqualFold(alg, "MD5") || !p.matchesRequestURI(r, params["uri"]) {
@@ -141,12 +150,14 @@ func (p *PasswordAuthenticator) verifyDigest(r *http.Request, params map[string]
 	return "", false, false
 }
 
-// formerNameResolver is Secrets in which a name may also stand for people who have another one by now.
+// formerNameResolver is implemented by a CredentialStore in which a name can also refer to users
+// who have since been renamed.
 type formerNameResolver interface{ RenamedLogins(name string) []string }
 
 var _ formerNameResolver = (*account.Authenticator)(nil)
 
-// digestSecrets returns whose each secret is that a name may come with.
+// digestSecrets returns the Digest secrets (HA1) that are valid for a login name, each mapped to
+// its account.
 func (p *PasswordAuthenticator) digestSecrets(ctx context.Context, name string) map[string]ident.AccountID {
 	logins, accountByHA1 := []string{name}, map[string]ident.AccountID{}
 	if s, ok := p.credentials.(formerNameResolver); ok {
@@ -161,8 +172,8 @@ func (p *PasswordAuthenticator) digestSecrets(ctx context.Context, name string) 
 	return accountByHA1
 }
 
-// matchesRequestURI reports whether the signed target is that of the request; a client
-// may have signed the absolute form.
+// matchesRequestURI reports whether the URI that the client signed is the target of the request.
+// The client may have signed the absolute form.
 func (p *PasswordAuthenticator) matchesRequestURI(r *http.Request, uri string) bool {
 	if i := strings.Index(uri, "://"); i > 0 {
 		if j := strings.IndexByte(uri[i+3:], '/'); j >= 0 {
@@ -172,7 +183,8 @@ func (p *PasswordAuthenticator) matchesRequestURI(r *http.Request, uri string) b
 	return uri != "" && uri == r.URL.RequestURI() || uri == r.RequestURI
 }
 
-// newNonce returns time ‖ HMAC(time): whoever shows it got it from us, at that time.
+// newNonce returns time ‖ HMAC(time). A valid nonce proves that this process issued it at that
+// time.
 func (p *PasswordAuthenticator) newNonce(t time.Time) string {
 	b := binary.BigEndian.AppendUint64(nil, uint64(t.UnixMilli()))
 	return base64.RawURLEncoding.EncodeToString(append(b, p.nonceMAC(b)...))
@@ -184,6 +196,8 @@ func (p *PasswordAuthenticator) nonceMAC(b []byte) []byte {
 	return m.Sum(nil)[:16]
 }
 
+// nonceIssueTime returns the time at which a nonce was issued. It returns false if this process did
+// not issue the nonce.
 func (p *PasswordAuthenticator) nonceIssueTime(nonce string) (time.Time, bool) {
 	b, err := base64.RawURLEncoding.DecodeString(nonce)
 	if err != nil || len(b) != 24 || !hmac.Equal(b[8:], p.nonceMAC(b[:8])) {
@@ -193,15 +207,15 @@ func (p *PasswordAuthenticator) nonceIssueTime(nonce string) (time.Time, bool) {
 }
 
 func md5hex(s string) string {
-	sum := md5.Sum([]byte(s)) // what the protocol asks for
+	sum := md5.Sum([]byte(s)) // the Digest scheme requires MD5
 	return hex.EncodeToString(sum[:])
 }
 
-// maxAuthParams bounds the parameters of one header.
+// maxAuthParams is the maximum number of parameters that are read from one header.
 const maxAuthParams = 32
 
-// parseAuthParams reads name=value, name="value" pairs with commas between (RFC 9110 §11.2).
-// What does not follow the grammar ends the reading.
+// parseAuthParams parses comma-separated pairs of the form name=value or name="value" (RFC 9110
+// §11.2). It stops at the first syntax error.
 func parseAuthParams(s string) map[string]string {
 	params := map[string]string{}
 	for len(params) < maxAuthParams {
@@ -220,7 +234,7 @@ func parseAuthParams(s string) map[string]string {
 	return params
 }
 
-// parseParamValue reads a token or a quoted string.
+// parseParamValue parses a token or a quoted string at the start of s.
 func parseParamValue(s string) (value, rest string, ok bool) {
 	if !strings.HasPrefix(s, `"`) {
 		i := strings.IndexAny(s, ", \t")

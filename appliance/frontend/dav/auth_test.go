@@ -26,7 +26,7 @@ const (
 	testAccount  = ident.AccountID("00000000000000aa")
 )
 
-// fakeCredentials knows one account.
+// fakeCredentials is a CredentialStore with a single account.
 type fakeCredentials struct{}
 
 func (fakeCredentials) CheckPassword(_ context.Context, name, password string) (ident.AccountID, error) {
@@ -40,7 +40,7 @@ func (fakeCredentials) DigestHashes(_ context.Context, name, realm string) (iden
 	return testAccount, []string{md5hex(name + ":" + realm + ":an older device"), md5hex(name + ":" + realm + ":" + testPassword)}
 }
 
-// newDigestRequest returns a request signed as RFC 7616 says, and the header's fields.
+// newDigestRequest returns a request with a Digest Authorization header as specified in RFC 7616.
 func newDigestRequest(method, uri, nonce, password string) *http.Request {
 	r := httptest.NewRequest(method, uri, nil)
 	response := md5hex(strings.Join([]string{
@@ -66,7 +66,8 @@ func TestAuthenticate_Basic(t *testing.T) {
 	}
 }
 
-// hashedCredentials is the record of one password, judged as the circle does.
+// hashedCredentials is a CredentialStore with one password hash, which it checks in the same way as
+// a real circle.
 type hashedCredentials struct {
 	*account.Hasher
 	record []byte
@@ -81,8 +82,9 @@ func (hashedCredentials) DigestHashes(context.Context, string, string) (ident.Ac
 	return "", nil
 }
 
-// TestAuthenticate_AcceptsLegacyEncodings: a program that is older than UTF-8 in passwords is let in, whichever
-// coding its system has: few bytes do not tell which, so all are tried.
+// TestAuthenticate_AcceptsLegacyEncodings checks that a client that does not send passwords as
+// UTF-8 can log in, whichever encoding its system uses. A password is too short to detect its
+// encoding, so all encodings are tried.
 func TestAuthenticate_AcceptsLegacyEncodings(t *testing.T) {
 	h := account.NewHasher(account.HashCost{Passes: 1, MemoryKiB: 64})
 	for password, system := range map[string]encoding.Encoding{
@@ -108,8 +110,9 @@ func TestAuthenticate_AcceptsLegacyEncodings(t *testing.T) {
 	}
 }
 
-// TestAuthenticate_OffersDigestByUserAgent: file managers take it when they can, and it knows only the
-// passwords of programs; Windows takes nothing else over plain http.
+// TestAuthenticate_OffersDigestByUserAgent checks which clients are offered Digest. File managers
+// choose Digest when it is offered, but it works only with app passwords. Windows accepts nothing
+// else over plain HTTP.
 func TestAuthenticate_OffersDigestByUserAgent(t *testing.T) {
 	p := NewPasswordAuthenticator(fakeCredentials{}, testRealm, nil)
 	for _, x := range []struct {
@@ -166,7 +169,8 @@ func TestAuthenticate_Digest(t *testing.T) {
 	}
 }
 
-// The values are those of RFC 7616 §3.9.1.
+// TestDigest_MatchesRFCExample checks the Digest computation against the example in RFC 7616
+// §3.9.1.
 func TestDigest_MatchesRFCExample(t *testing.T) {
 	ha1 := md5hex("Mufasa:http-auth@example.org:Circle of Life")
 	ha2 := md5hex("GET:/dir/index.html")
@@ -202,7 +206,7 @@ func passwordCheckResult(correct bool) (ident.AccountID, error) {
 	return testAccount, nil
 }
 
-// failingCredentials looks at no password.
+// failingCredentials is a CredentialStore whose password check always fails with err.
 type failingCredentials struct {
 	fakeCredentials
 	err error

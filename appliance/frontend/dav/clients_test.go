@@ -19,7 +19,7 @@ import (
 	"redhen/provision/testtier"
 )
 
-// runCommand runs a program in an empty home directory, and returns what it prints.
+// runCommand runs a program with an empty home directory and returns its output.
 func runCommand(t *testing.T, stdin, name string, args ...string) (string, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
@@ -32,8 +32,9 @@ func runCommand(t *testing.T, stdin, name string, args ...string) (string, error
 	return string(out), err
 }
 
-// litmusExpectations returns the suites of litmus, how many of its tests have to pass, and
-// how many it runs. The missing one wants a shared lock; we have none, and say 501.
+// litmusExpectations returns, for each litmus suite, the number of tests that must pass and the
+// number of tests that it runs. The one test that fails needs a shared lock. Shared locks are not
+// supported and result in status 501.
 func litmusExpectations() map[string][2]int {
 	return map[string][2]int{"basic": {16, 16}, "copymove": {13, 13}, "props": {30, 30}, "locks": {33, 34}, "http": {4, 4}}
 }
@@ -62,7 +63,7 @@ func TestLitmus(t *testing.T) {
 	}
 }
 
-// rclone returns the arguments that make "box:" our server.
+// rcloneArgs appends the flags that point rclone's WebDAV backend at the test server.
 func rcloneArgs(t *testing.T, rclone string, d *testServer, args ...string) []string {
 	t.Helper()
 	obscured, err := runCommand(t, testPassword, rclone, "obscure", "-")
@@ -112,7 +113,7 @@ func TestRclone(t *testing.T) {
 	rcl("sync", src, ":webdav:backup")
 	rcl("check", "--download", src, ":webdav:backup")
 	uploads := d.store.UploadCount()
-	rcl("sync", src, ":webdav:backup") // times are kept: nothing is sent again
+	rcl("sync", src, ":webdav:backup") // times are preserved, so nothing is uploaded again
 	if n := d.store.UploadCount() - uploads; n != 0 {
 		t.Errorf("%d files were sent again", n)
 	}
@@ -160,7 +161,8 @@ func TestCadaver(t *testing.T) {
 	d.expectStatus(404, "GET", "/coop/hen.txt", "")
 }
 
-// Windows and others log in by Digest; curl stands for them here.
+// TestCurlWithDigest tests Digest authentication. curl stands in for Windows and the other clients
+// that use it.
 func TestCurlWithDigest(t *testing.T) {
 	curl := testtier.RequireTool(t, "curl")
 	d := newTestServer(t)

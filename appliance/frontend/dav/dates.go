@@ -19,11 +19,12 @@ const (
 	namespaceNextcloud = "http://nextcloud.org/ns"
 )
 
-// writableTimePrefix is in front of the names of times that the library would refuse to have set, as
-// it is given them to read; the answer has the name that was asked for.
+// writableTimePrefix is prepended to the names of the time properties that golang.org/x/net/webdav
+// would refuse to set, before the request is passed to that library. The response uses the original
+// names.
 const writableTimePrefix = "redhen-"
 
-// A timePropKind says which of the two times of a file a property is.
+// timePropKind says which of a file's two timestamps a property represents.
 type timePropKind int
 
 const (
@@ -32,7 +33,7 @@ const (
 	creationTimeProp
 )
 
-// timePropKindOf tells by which names programs set times, and read them.
+// timePropKindOf returns the timestamp that clients set and read under a property name.
 func timePropKindOf(n xml.Name) timePropKind {
 	switch n {
 	case xml.Name{Space: "DAV:", Local: writableTimePrefix + "getlastmodified"}, // ownCloud's iPhone app
@@ -47,8 +48,8 @@ func timePropKindOf(n xml.Name) timePropKind {
 	return notTimeProp
 }
 
-// ParseDate reads a time in the ways in which programs write it: as HTTP, e-mail or XML do,
-// or in seconds since 1970. One that no file can have is none.
+// ParseDate parses a time in any format that clients use: that of HTTP, email or XML, or seconds
+// since 1970. It returns false for a time that cannot be stored as the time of a file.
 func ParseDate(s string) (time.Time, bool) {
 	s = strings.TrimSpace(s)
 	if t, ok := parseUnixSeconds(s); ok {
@@ -65,9 +66,9 @@ func ParseDate(s string) (time.Time, bool) {
 	return time.Time{}, false
 }
 
-// parseUnixSeconds reads seconds since 1970, with or without a fraction.
+// parseUnixSeconds parses a number of seconds since 1970, with or without a fraction.
 func parseUnixSeconds(s string) (time.Time, bool) {
-	const maxSeconds = 1e12 // more than the years up to 9999 have
+	const maxSeconds = 1e12 // more seconds than there are until the year 9999
 	f, err := strconv.ParseFloat(s, 64)
 	if err != nil || !(f > -maxSeconds && f < maxSeconds) {
 		return time.Time{}, false
@@ -75,10 +76,11 @@ func parseUnixSeconds(s string) (time.Time, bool) {
 	return time.UnixMilli(int64(math.Round(f * 1000))), true
 }
 
-// A timeUpdate is the times that a PROPPATCH sets.
+// timeUpdate holds the timestamps that a PROPPATCH sets.
 type timeUpdate struct{ modified, created time.Time }
 
-// setFromProp notes the time that a property sets; false when it is none that can be kept.
+// setFromProp records the time that a property sets. It returns false if the value is not a time
+// that can be stored.
 func (d *timeUpdate) setFromProp(kind timePropKind, p webdav.Property) bool {
 	t, ok := ParseDate(string(p.InnerXML))
 	if ok && kind == modTimeProp {
@@ -89,8 +91,9 @@ func (d *timeUpdate) setFromProp(kind timePropKind, p webdav.Property) bool {
 	return ok
 }
 
-// withCurrentTime gives a stored date the value that it has now: whoever wrote the file since
-// need not have known that a program had stored its time by this name, too.
+// withCurrentTime replaces the value of a stored time property with the file's current timestamp. A
+// client that has since written the file may not have known that another client stored the time
+// under this name too.
 func withCurrentTime(p webdav.Property, info *space.Info) webdav.Property {
 	t := info.ModTime
 	switch timePropKindOf(p.XMLName) {
@@ -107,7 +110,8 @@ func withCurrentTime(p webdav.Property, info *space.Info) webdav.Property {
 	return p
 }
 
-// renameProtectedTimeProps has the library read what sets a time.
+// renameProtectedTimeProps renames the protected time properties in a PROPPATCH body with
+// [writableTimePrefix], so that the WebDAV library accepts them.
 func renameProtectedTimeProps(body []byte) []byte {
 	var out []byte
 	d := xml.NewDecoder(bytes.NewReader(body))
@@ -124,7 +128,7 @@ func renameProtectedTimeProps(body []byte) []byte {
 	}
 }
 
-// elementName returns the name of the element that begins or ends with a token.
+// elementName returns the name of the element that a token starts or ends.
 func elementName(t xml.Token) xml.Name {
 	switch t := t.(type) {
 	case xml.StartElement:

@@ -11,7 +11,8 @@ func proppatchBody(ns, name, value string) string {
 		`</Z:` + name + `></D:prop></D:set></D:propertyupdate>`
 }
 
-// TestProppatch_SetsModTime in all their ways: Last-Modified says it, and the version stays.
+// TestProppatch_SetsModTime checks every way in which clients set the modification time.
+// Last-Modified must show the new time, and the version must not change.
 func TestProppatch_SetsModTime(t *testing.T) {
 	const want = "Tue, 06 Nov 2018 11:07:03 GMT"
 	d := newTestServer(t)
@@ -45,7 +46,8 @@ func TestProppatch_SetsModTime(t *testing.T) {
 	}
 }
 
-// TestProppatch_InvalidTimeFailsWholeRequest: one time that is none refuses the whole request.
+// TestProppatch_InvalidTimeFailsWholeRequest checks that one invalid time makes the whole request
+// fail.
 func TestProppatch_InvalidTimeFailsWholeRequest(t *testing.T) {
 	d := newTestServer(t)
 	d.expectStatus(201, "PUT", "/a", "x", "X-OC-Mtime: 1000000000")
@@ -62,8 +64,9 @@ func TestProppatch_InvalidTimeFailsWholeRequest(t *testing.T) {
 	}
 }
 
-// TestPut_ReplacesPreviouslySetTime: who writes the file anew gives it a new time, also when
-// an odd one was set before, and a program that reads it by another name sees that.
+// TestPut_ReplacesPreviouslySetTime checks that overwriting a file gives it a new time, even if an
+// unusual time was set before. A client that reads the time under another property name must see
+// the new time too.
 func TestPut_ReplacesPreviouslySetTime(t *testing.T) {
 	d := newTestServer(t)
 	d.expectStatus(201, "PUT", "/a", "x", "X-OC-Mtime: -100")

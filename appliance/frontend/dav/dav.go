@@ -1,5 +1,8 @@
-// Package dav is the WebDAV door (RFC 4918, classes 1 and 2): the own files of an
-// account at /dav/NAME/…, and beside them each album under its title. It only translates to package space.
+// Package dav is the WebDAV frontend (RFC 4918, classes 1 and 2). It only translates WebDAV
+// requests into calls to package space. A space is a tree of files.
+//
+// The files of an account are served at /dav/NAME/…, and each album is served next to them under
+// its title. The folder /dav/ itself, which lists these spaces, is called the DAV root.
 package dav
 
 import (
@@ -19,66 +22,76 @@ import (
 )
 
 const (
-	// copiesHeader is on every answer to a write: the houses that have it on disk. 1
-	// means: kept in this house, on its way to the others.
+	// copiesHeader is set on every response to a write. It gives the number of houses that have the
+	// write on disk. The value 1 means that the write is durable in this house and is still being
+	// replicated to the others.
 	copiesHeader = "Redhen-Kept"
-	// conflictCopyHeader is the path inside the space of what a write became, when what it
-	// meant had been changed by someone else meanwhile.
+	// conflictCopyHeader is set if a write became a conflict copy because someone else changed its
+	// target concurrently. It gives the path of the copy within the space.
 	conflictCopyHeader = "Redhen-Beside"
-	// minCopiesHeader of a request is the number of houses without which it is to be refused.
+	// minCopiesHeader is a request header. It gives the number of houses that must store the write,
+	// which is rejected otherwise.
 	minCopiesHeader = "Redhen-Insist"
-	// staleHeader is "1" on the answers of a box that cannot tell whether other houses have newer data.
+	// staleHeader is "1" in the responses of a box that cannot tell whether other houses have newer
+	// data.
 	staleHeader = "Redhen-Stale"
-	// requireFreshHeader of a request is "required" if it wants 503 instead of such an answer.
+	// requireFreshHeader is a request header. The value "required" asks for status 503 instead of a
+	// possibly stale response.
 	requireFreshHeader = "Redhen-Fresh"
 
-	// maxXMLBodyBytes bounds the XML of a request, in bytes.
+	// maxXMLBodyBytes is the maximum size of the XML body of a request, in bytes.
 	maxXMLBodyBytes = 256 << 10
 )
 
-// Authenticator tells whose request it is.
+// Authenticator identifies the user who sent a request.
 type Authenticator interface {
-	// Authenticate returns the account whose name and password r carries. If it
-	// carries none, or wrong ones, it adds its challenges (WWW-Authenticate) to
-	// answer and returns account.ErrWrongCredentials. Other errors say that it cannot tell now.
+	// Authenticate returns the account whose name and password r carries. If they are missing or
+	// wrong, it adds its challenges (WWW-Authenticate) to respHeader and returns
+	// [account.ErrWrongCredentials]. Any other error means that the credentials cannot be checked
+	// at the moment.
 	Authenticate(respHeader http.Header, r *http.Request) (ident.AccountID, error)
 }
 
 // SpaceProvider finds the spaces that an account may see.
 type SpaceProvider interface {
-	// SpaceNames returns their names, which are the folders under /dav/.
+	// SpaceNames returns the names of the spaces, which are the folders under /dav/.
 	SpaceNames(ctx context.Context, account ident.AccountID) ([]string, error)
-	// Space returns the account's view of one, space.ErrNotFound when it has none of that name.
+	// Space returns the account's view of a space. It returns [space.ErrNotFound] if the account
+	// has no space with that name.
 	Space(ctx context.Context, account ident.AccountID, name string) (*space.FS, error)
 }
 
-// Config is what the door needs.
+// Config holds the dependencies and settings of a Handler.
 type Config struct {
 	// Auth and Spaces are required.
 	Auth   Authenticator
 	Spaces SpaceProvider
-	// Albums has the folders beside those of Spaces, which gives the views of these, too; nil means none.
+	// Albums lists the albums that appear next to the folders from Spaces. Spaces provides the
+	// views of the albums too. Nil means that there are no albums.
 	Albums AlbumLister
-	// Sites has more such folders, for their makers; nil means none.
+	// Sites lists the sites, which appear as folders to their makers. Nil means that there are no
+	// sites.
 	Sites SiteLister
-	// LanguagePrefs are the languages that people chose; nil leaves it to their programs.
+	// LanguagePrefs holds the languages that users have chosen. If it is nil, the client's request
+	// determines the language.
 	LanguagePrefs *langpref.Store
-	// Prefix is the path at which the handler is mounted; "" means "/dav".
+	// Prefix is the path at which the handler is mounted. The default is "/dav".
 	Prefix string
-	// MaxTreeEntries is the most entries that a PROPFIND of infinite depth may list; 0 means 10,000.
+	// MaxTreeEntries is the maximum number of entries that a PROPFIND of infinite depth may list.
+	// The default is 10,000.
 	MaxTreeEntries int
-	// Now is the clock; nil means time.Now.
+	// Now returns the current time. Nil means time.Now.
 	Now func() time.Time
-	// Logger hears of faults of this box; nil means none.
+	// Logger receives the internal errors of this box. Nil disables logging.
 	Logger *slog.Logger
 }
 
-// Handler is the door. It may be used from many goroutines.
+// Handler serves WebDAV. It is safe for concurrent use.
 type Handler struct{ cfg Config }
 
 var _ http.Handler = (*Handler)(nil)
 
-// NewHandler returns the door.
+// NewHandler returns a Handler for cfg.
 func NewHandler(cfg Config) *Handler {
 	if cfg.Prefix == "" {
 		cfg.Prefix = "/dav"
@@ -95,20 +108,20 @@ func NewHandler(cfg Config) *Handler {
 	return &Handler{cfg}
 }
 
-// A request is one request on its way through the door.
+// requestState holds the state of a request while it is being handled.
 type requestState struct {
 	handler *Handler
 	w       http.ResponseWriter
 	r       *http.Request
 	account ident.AccountID
-	mount   *Mount // nil below the door's own prefix
+	mount   *Mount // nil for requests below the handler's own prefix
 	location
 }
 
-// ServeHTTP answers one request.
+// ServeHTTP authenticates and handles one request.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	q := &requestState{handler: h, w: w, r: r}
-	if r.Method == http.MethodOptions { // Windows asks before it has a password
+	if r.Method == http.MethodOptions { // Windows sends OPTIONS before it has a password
 		q.handleOptions()
 		return
 	}
@@ -126,10 +139,10 @@ func (q *requestState) serve() (err error) {
 	if q.location, err = q.resolvePath(q.r.URL.Path); err != nil {
 		return err
 	}
-	if q.isServerRoot() && strings.HasPrefix(q.r.UserAgent(), "gvfs/") { // GNOME opens the highest folder that answers
+	if q.isServerRoot() && strings.HasPrefix(q.r.UserAgent(), "gvfs/") { // GNOME mounts the highest folder that responds
 		return space.ErrNotFound
 	}
-	if q.fs != nil && q.mount == nil { // whoever mounts this handler has done it
+	if q.fs != nil && q.mount == nil { // a frontend that mounts this handler has already waited
 		if err := WaitForFreshData(q.w, q.r, q.fs); err != nil {
 			return err
 		}
@@ -164,8 +177,9 @@ func (q *requestState) serve() (err error) {
 	return &statusError{http.StatusMethodNotAllowed, errUnknownMethod}
 }
 
-// WaitForFreshData has a request wait briefly for a box that lags, and marks the answer if it still may. It
-// returns space.ErrBoxBehindClient if the request refuses such an answer.
+// WaitForFreshData waits briefly for a lagging box to catch up. If the box may still lag, it marks
+// the response as stale. It returns [space.ErrBoxBehindClient] if the request does not accept a
+// stale response.
 func WaitForFreshData(w http.ResponseWriter, r *http.Request, files *space.FS) error {
 	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == "PROPFIND"
 	if files.CatchUp(r.Context(), isRead) {
@@ -177,10 +191,10 @@ func WaitForFreshData(w http.ResponseWriter, r *http.Request, files *space.FS) e
 	return nil
 }
 
-// isServerRoot reports whether it is about the top of the server, where Windows begins.
+// isServerRoot reports whether the request is for the root of the server, where Windows starts.
 func (q *requestState) isServerRoot() bool { return q.r.URL.Path == "/" }
 
-// resolvePath finds the space and the path inside it that a URL path names.
+// resolvePath finds the space, and the path within it, that a URL path refers to.
 func (q *requestState) resolvePath(urlPath string) (location, error) {
 	if q.mount != nil {
 		p, err := q.mount.RelativePath(urlPath)
@@ -204,12 +218,12 @@ func (q *requestState) resolvePath(urlPath string) (location, error) {
 	return q.resolveInFolder(folder, "/"+p)
 }
 
-// handleOptions answers what the door can do, whoever asks.
+// handleOptions reports the supported methods and features. It requires no authentication.
 func (q *requestState) handleOptions() {
 	header := q.w.Header()
 	header.Set("Allow", "OPTIONS, GET, HEAD, PUT, DELETE, MKCOL, COPY, MOVE, PROPFIND, PROPPATCH, LOCK, UNLOCK")
 	header.Set("DAV", "1, 2")
-	header.Set("MS-Author-Via", "DAV") // Windows
+	header.Set("MS-Author-Via", "DAV") // for Windows
 	header.Set("Accept-Ranges", "bytes")
 	q.w.WriteHeader(http.StatusOK)
 }
@@ -220,7 +234,8 @@ var (
 	errTreeTooLarge  = errors.New("dav: too many entries for an infinite depth")
 )
 
-// A refusal is an error for which WebDAV wants another status than the table of package space has.
+// statusError is an error for which WebDAV requires a different status from the one that package
+// space assigns.
 type statusError struct {
 	status int
 	err    error
@@ -229,7 +244,7 @@ type statusError struct {
 func (e *statusError) Error() string { return e.err.Error() }
 func (e *statusError) Unwrap() error { return e.err }
 
-// ExplainError returns the words for an error of this door, and the status that WebDAV has for it.
+// ExplainError returns the user-facing message and the WebDAV status for an error of this package.
 func ExplainError(w *i18n.Translator, err error) space.UserError {
 	if errors.Is(err, errAlbumRootProtected) {
 		return space.UserErrorForCode(w, http.StatusForbidden, "album-stays")
@@ -244,7 +259,7 @@ func ExplainError(w *i18n.Translator, err error) space.UserError {
 	return t
 }
 
-// writeError answers an error in words.
+// writeError writes an error response with a user-facing message.
 func (q *requestState) writeError(err error) {
 	t := ExplainError(q.translator(), err)
 	if t.Status == http.StatusInternalServerError {
@@ -262,19 +277,20 @@ func (q *requestState) writeError(err error) {
 	http.Error(q.w, t.String(), t.Status)
 }
 
-// translator are in the language that the person chose, else in that for which the program asks.
+// translator returns a translator for the language that the user chose, or else for the language
+// that the client requests.
 func (q *requestState) translator() *i18n.Translator {
 	return q.handler.cfg.LanguagePrefs.ForRequest(q.r, q.account)
 }
 
-// writeXML answers a document of ours.
+// writeXML sends an XML document with the given status.
 func (q *requestState) writeXML(status int, body string) {
 	q.w.Header().Set("Content-Type", "application/xml; charset=utf-8")
 	q.w.WriteHeader(status)
 	io.WriteString(q.w, `<?xml version="1.0" encoding="utf-8"?>`+"\n"+body+"\n")
 }
 
-// options of a write that its headers carry.
+// parseWriteOptions parses the write options in the request headers.
 func (q *requestState) parseWriteOptions() (space.WriteOptions, error) {
 	s := q.r.Header.Get(minCopiesHeader)
 	if s == "" {
@@ -287,18 +303,19 @@ func (q *requestState) parseWriteOptions() (space.WriteOptions, error) {
 	return space.WriteOptions{MinCopies: n}, nil
 }
 
-// setWriteHeaders puts what became of a write into the headers.
+// setWriteHeaders sets the response headers that describe the result of a write.
 func (q *requestState) setWriteHeaders(a space.WriteResult) {
 	header := q.w.Header()
 	header.Set(copiesHeader, strconv.Itoa(a.Copies))
-	if a.IsConflictCopy { // the ETag would be that of another file than the one asked for
+	if a.IsConflictCopy { // the ETag would belong to the conflict copy, not the requested file
 		header.Set(conflictCopyHeader, escapePath(a.Info.Path))
 	} else if tag := a.Info.ETag(); tag != "" {
 		header.Set("ETag", tag)
 	}
 }
 
-// respondToWrite answers a write that was meant for a path: 201 when it made something, else 204.
+// respondToWrite sends the response to a successful write whose intended target was requestedPath.
+// The status is 201 if the write created a resource, and 204 otherwise.
 func (q *requestState) respondToWrite(requestedPath string, a space.WriteResult, created bool) error {
 	q.setWriteHeaders(a)
 	if q.mount != nil {

@@ -16,7 +16,7 @@ import (
 	"redhen/provision/ident"
 )
 
-// fakeSpaces are spaces by name, the same for everybody.
+// fakeSpaces holds spaces by name. Every account sees the same spaces.
 type fakeSpaces map[string]*spacetest.Store
 
 func (f fakeSpaces) SpaceNames(context.Context, ident.AccountID) ([]string, error) {
@@ -39,11 +39,11 @@ func (f fakeSpaces) Space(_ context.Context, a ident.AccountID, name string) (*s
 	return space.New(space.Config{Store: s, Account: a, Usage: usage, RootTime: time.UnixMilli(1_700_000_000_000), Now: s.Now}), nil
 }
 
-// A door is a handler over one space, "anna", and a client of it.
+// testServer is a WebDAV server and a client for its space "anna".
 type testServer struct {
 	t     *testing.T
 	store *spacetest.Store
-	url   string // of the space, without a slash at the end
+	url   string // URL of the space, without a trailing slash
 	cfg   Config
 }
 
@@ -54,7 +54,8 @@ func newTestServer(t *testing.T) *testServer {
 	return startTestServer(t, store, cfg)
 }
 
-// runAtBothFormatLevels runs a test at a circle that has an old box, and at one that has none.
+// runAtBothFormatLevels runs a test at format level 1, as in a circle that has an outdated box, and
+// at format level 2.
 func runAtBothFormatLevels(t *testing.T, test func(*testing.T, *testServer)) {
 	for level, name := range []string{"level 1", "level 2"} {
 		t.Run(name, func(t *testing.T) {
@@ -75,14 +76,14 @@ func startTestServer(t *testing.T, store *spacetest.Store, cfg Config) *testServ
 	return &testServer{t: t, store: store, url: s.URL + "/dav/anna", cfg: cfg}
 }
 
-// An answer is what came back.
+// testResponse is a response from the server.
 type testResponse struct {
 	status int
 	header http.Header
 	body   string
 }
 
-// newAuthedRequest is a request of the space's owner.
+// newAuthedRequest returns a request that is authenticated as the owner of the space.
 func newAuthedRequest(d *testServer, method, path string, body io.Reader) *http.Request {
 	d.t.Helper()
 	r, err := http.NewRequestWithContext(d.t.Context(), method, d.url+path, body)
@@ -93,7 +94,7 @@ func newAuthedRequest(d *testServer, method, path string, body io.Reader) *http.
 	return r
 }
 
-// doRequest sends a request; headers are "Name: value" lines.
+// doRequest sends a request. Each header has the form "Name: value".
 func (d *testServer) doRequest(method, path, body string, headers ...string) testResponse {
 	d.t.Helper()
 	r := newAuthedRequest(d, method, path, strings.NewReader(body))
@@ -118,7 +119,7 @@ func (d *testServer) send(r *http.Request) testResponse {
 	return testResponse{resp.StatusCode, resp.Header, string(b)}
 }
 
-// expectStatus sends a request and wants a status.
+// expectStatus sends a request and checks the status of the response.
 func (d *testServer) expectStatus(status int, method, path, body string, headers ...string) testResponse {
 	d.t.Helper()
 	a := d.doRequest(method, path, body, headers...)
@@ -217,7 +218,7 @@ func TestPut_TruncatedBodyChangesNothing(t *testing.T) {
 	d.expectBody("/a", "whole")
 }
 
-// hookReader gives size zero bytes, and calls at on the way.
+// hookReader yields size zero bytes and calls onRead before each read.
 type hookReader struct {
 	size   int64
 	onRead func()
@@ -234,7 +235,7 @@ func (b *hookReader) Read(p []byte) (int, error) {
 	return int(n), nil
 }
 
-// serveDirect lets the handler answer without a network between.
+// serveDirect calls the handler directly, without a network connection.
 func (d *testServer) serveDirect(method, path string, body io.Reader) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(method, "/dav/anna"+path, body)
 	r.SetBasicAuth(testName, testPassword)

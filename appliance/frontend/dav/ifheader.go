@@ -5,29 +5,29 @@ import (
 	"strings"
 )
 
-// maxIfConditions bounds what one If header may ask.
+// maxIfConditions is the maximum number of conditions in one If header.
 const maxIfConditions = 256
 
-// errInvalidIfHeader says that an If header does not follow its grammar.
+// errInvalidIfHeader indicates a syntax error in an If header.
 var errInvalidIfHeader = errors.New("dav: not a valid If header")
 
-// An ifHeader is a parsed If header (RFC 4918 §10.4): it holds when one of its
-// lists does.
+// ifHeader is a parsed If header (RFC 4918 §10.4). It is satisfied if any of its lists is
+// satisfied.
 type ifHeader []ifList
 
-// An ifList holds when all its conditions do.
+// ifList is a list of conditions. It is satisfied if all its conditions are satisfied.
 type ifList struct {
-	resource   string // the URL that the list is about; empty: that of the request
+	resource   string // URL that the list applies to; empty means the request URL
 	conditions []ifCondition
 }
 
-// An ifCondition names a lock token or an entity tag; exactly one of them.
+// ifCondition tests either a lock token or an entity tag, but never both.
 type ifCondition struct {
 	negated         bool
 	lockToken, etag string
 }
 
-// parseIfHeader reads an If header; an empty one asks nothing.
+// parseIfHeader parses an If header. An empty header has no conditions.
 func parseIfHeader(s string) (ifHeader, error) {
 	var h ifHeader
 	var resource string
@@ -51,7 +51,7 @@ func parseIfHeader(s string) (ifHeader, error) {
 	return h, nil
 }
 
-// parseIfList reads "(" 1*Condition ")".
+// parseIfList parses the production "(" 1*Condition ")".
 func parseIfList(s string) (l ifList, rest string, ok bool) {
 	if s[0] != '(' {
 		return l, "", false
@@ -83,7 +83,8 @@ func parseIfList(s string) (l ifList, rest string, ok bool) {
 	}
 }
 
-// cutEnclosed returns what stands between the first byte of s and the next end.
+// cutEnclosed returns the text between the first byte of s and the next occurrence of end, and the
+// remainder of s.
 func cutEnclosed(s string, end byte) (inside, rest string, ok bool) {
 	i := strings.IndexByte(s, end)
 	if i < 0 {
@@ -92,8 +93,8 @@ func cutEnclosed(s string, end byte) (inside, rest string, ok bool) {
 	return s[1:i], s[i+1:], true
 }
 
-// lockTokens returns the lock tokens that the header submits. A token counts as
-// submitted wherever it stands (RFC 4918 §10.4.1).
+// lockTokens returns the lock tokens that the header submits. A token counts as submitted wherever
+// it appears (RFC 4918 §10.4.1).
 func (h ifHeader) lockTokens() []string {
 	var all []string
 	for _, l := range h {
@@ -106,14 +107,14 @@ func (h ifHeader) lockTokens() []string {
 	return all
 }
 
-// A resourceState is what conditions are judged against.
+// resourceState is the state of a resource against which conditions are evaluated.
 type resourceState struct {
-	etag       string // with its quotes; empty: there is no such file
+	etag       string // includes the quotes; empty if the file does not exist
 	lockTokens []string
 }
 
-// isSatisfied judges the header. state returns what is true of a resource of the header;
-// an unknown resource has the zero state.
+// isSatisfied reports whether the header is satisfied. The function state returns the state of a
+// resource that the header names. An unknown resource has the zero state.
 func (h ifHeader) isSatisfied(state func(resource string) (resourceState, error)) (bool, error) {
 	if len(h) == 0 {
 		return true, nil

@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// The headers are those of RFC 4918 §10.4 and of clients seen.
+// TestParseIfHeader parses headers from RFC 4918 §10.4 and headers observed from real clients.
 func TestParseIfHeader(t *testing.T) {
 	const a, b = "urn:uuid:181d4fae-7d8c-11d0-a765-00a0c91e6bf2", "urn:uuid:58f202ac-22cf-11d1-b12d-002035b29092"
 	tests := map[string]ifHeader{

@@ -10,25 +10,27 @@ import (
 	"redhen/provision/ident"
 )
 
-// AlbumLister finds the albums and shared folders of people; album.Albums does.
+// AlbumLister lists the albums and shared folders of a user. [album.Albums] implements it.
 type AlbumLister interface {
 	ListForUser(ident.AccountID) ([]album.Album, error)
 }
 
-// errAlbumRootProtected: a slip in a file manager must not take an album from everybody.
+// errAlbumRootProtected rejects deleting or moving the folder of an album. A slip in a file manager
+// must not take an album away from all its users.
 var errAlbumRootProtected = errors.New("dav: the folder of an album is not removed or moved")
 
-// A spot is what a URL path names.
+// location is the space and the path within it that a URL path refers to.
 type location struct {
-	spaceFolder  string // the folder that stands for the space; empty at the folder of all spaces, and for the own files of a mount
-	webSpaceName string // the name of the space in the pages
-	isAlbum      bool   // it is an album or a shared folder
+	spaceFolder  string // folder of the space; empty at the DAV root and for a mount's own files
+	webSpaceName string // name of the space in the web interface
+	isAlbum      bool   // the space is an album or a shared folder
 	isSite       bool
-	fs           *space.FS // nil at the folder of all spaces
-	path         string    // clean, inside the space
+	fs           *space.FS // nil at the DAV root, which lists the spaces
+	path         string    // clean path within the space
 }
 
-// resolveInFolder finds a path in one of the folders below the door's prefix.
+// resolveInFolder resolves the path p within one of the top-level folders below the handler's
+// prefix.
 func (q *requestState) resolveInFolder(folder, p string) (loc location, err error) {
 	loc = location{spaceFolder: folder, webSpaceName: folder, path: p}
 	if !q.isSiteName(folder) {
@@ -49,12 +51,13 @@ func (q *requestState) resolveInFolder(folder, p string) (loc location, err erro
 	return loc, err
 }
 
-// inSameSpace reports whether another spot lies in the same space.
+// inSameSpace reports whether o is in the same space as s.
 func (s location) inSameSpace(o location) bool {
 	return o.fs != nil && (s.spaceFolder == o.spaceFolder || s.fs.IsSameSpace(o.fs))
 }
 
-// checkMethodAllowedAtRoot refuses what is not done to the folder of a space, or to that of all spaces.
+// checkMethodAllowedAtRoot rejects the methods that are not allowed on the root of a space or on
+// the DAV root.
 func (q *requestState) checkMethodAllowedAtRoot() error {
 	switch method := q.r.Method; {
 	case q.fs != nil && (q.path != "/" || slices.Contains([]string{"LOCK", "UNLOCK", "PROPPATCH", "COPY"}, method)):

@@ -17,28 +17,29 @@ import (
 )
 
 const (
-	// maxLockTimeout is the longest that a lock lives without being refreshed. Nobody gets
-	// one for ever: its program may have crashed.
+	// maxLockTimeout is the longest time that a lock lasts without being refreshed. No lock is
+	// infinite, because the client that holds it may have crashed.
 	maxLockTimeout = time.Hour
-	// maxLockOwnerBytes bounds the text that names a lock's owner, in bytes.
+	// maxLockOwnerBytes is the maximum size of the text that describes a lock's owner, in bytes.
 	maxLockOwnerBytes = 512
 )
 
-// A target is what a request is about to change.
+// writeTarget describes what a request is about to change.
 type writeTarget struct {
 	path          string
-	recursive     bool // everything below it too
-	changesParent bool // it appears in its directory or leaves it
+	recursive     bool // everything below the path changes too
+	changesParent bool // the entry is added to or removed from its directory
 }
 
-// conflictsWith reports whether changing the target touches what the lock protects (RFC 4918 §6.1, §7.4).
+// conflictsWith reports whether changing the target affects anything that the lock protects (RFC
+// 4918 §6.1, §7.4).
 func (t writeTarget) conflictsWith(l space.Lock) bool {
 	dir, _ := space.Split(t.path)
 	return l.Covers(t.path) || t.recursive && space.IsWithin(l.Path, t.path) || t.changesParent && l.Path == dir
 }
 
-// checkPreconditions refuses a request whose If header does not hold, or that would change what
-// is locked without submitting the lock's token.
+// checkPreconditions rejects a request whose If header is not satisfied, or that would change a
+// locked resource without submitting the lock's token.
 func (q *requestState) checkPreconditions(targets ...writeTarget) error {
 	h, err := parseIfHeader(strings.Join(q.r.Header.Values("If"), " "))
 	if err != nil {
@@ -58,9 +59,9 @@ func (q *requestState) checkPreconditions(targets ...writeTarget) error {
 	return q.checkLocks(locks, h.lockTokens(), targets...)
 }
 
-// checkLocksInOtherSpace refuses a request that would change what is locked in another space.
+// checkLocksInOtherSpace rejects a request that would change a locked resource in another space.
 func (q *requestState) checkLocksInOtherSpace(fs *space.FS, t writeTarget) error {
-	h, _ := parseIfHeader(strings.Join(q.r.Header.Values("If"), " ")) // guard has read it
+	h, _ := parseIfHeader(strings.Join(q.r.Header.Values("If"), " ")) // checkPreconditions has already validated the header
 	locks, err := fs.Locks(q.r.Context())
 	if err != nil {
 		return err
@@ -68,7 +69,8 @@ func (q *requestState) checkLocksInOtherSpace(fs *space.FS, t writeTarget) error
 	return q.checkLocks(locks, h.lockTokens(), t)
 }
 
-// checkLocks refuses targets under a lock that is another's, or whose token was not submitted.
+// checkLocks returns [space.ErrLocked] if a target is protected by a lock that belongs to another
+// user or whose token was not submitted.
 func (q *requestState) checkLocks(locks []space.Lock, submitted []string, targets ...writeTarget) error {
 	for _, l := range locks {
 		mine := l.Author == q.account && slices.Contains(submitted, l.Token)
@@ -79,7 +81,7 @@ func (q *requestState) checkLocks(locks []space.Lock, submitted []string, target
 	return nil
 }
 
-// loadResourceState returns what is true of a resource that an If header names.
+// loadResourceState returns the ETag and the lock tokens of a resource that an If header names.
 func (q *requestState) loadResourceState(resource string, locks []space.Lock) (s resourceState, err error) {
 	loc := q.location
 	if resource != "" {
@@ -109,7 +111,7 @@ func (q *requestState) loadResourceState(resource string, locks []space.Lock) (s
 	return s, nil
 }
 
-// lockInfo is the body of a LOCK (RFC 4918 §14.11).
+// lockInfo is the body of a LOCK request (RFC 4918 §14.11).
 type lockInfo struct {
 	XMLName   xml.Name  `xml:"DAV: lockinfo"`
 	Exclusive *struct{} `xml:"DAV: lockscope>exclusive"`
@@ -121,8 +123,8 @@ type lockInfo struct {
 	} `xml:"DAV: owner"`
 }
 
-// ownerXML returns whom the lock belongs to as XML that stands on its own: what a
-// client sends refers to prefixes of its document.
+// ownerXML returns the owner of the lock as self-contained XML. The XML that a client sends cannot
+// be reused, because it refers to prefixes that are declared elsewhere in the client's document.
 func (li *lockInfo) ownerXML() string {
 	if href := strings.TrimSpace(li.Owner.Href); href != "" {
 		return `<D:href xmlns:D="DAV:">` + escapeXML(href) + `</D:href>`
@@ -135,7 +137,7 @@ func escapeXML(s string) string {
 		return s
 	}
 	var b strings.Builder
-	xml.EscapeText(&b, []byte(s)) // a Builder never fails
+	xml.EscapeText(&b, []byte(s)) // writing to a strings.Builder never fails
 	return b.String()
 }
 
@@ -174,8 +176,8 @@ func (q *requestState) handleLock() error {
 	return nil
 }
 
-// prepareLock refuses a lock that is in the way of another, and makes an empty file
-// where there is nothing to lock (RFC 4918 §7.3).
+// prepareLock rejects a lock that conflicts with an existing one. If nothing exists at the path, it
+// creates an empty file to lock (RFC 4918 §7.3).
 func (q *requestState) prepareLock(recursive bool) (created bool, err error) {
 	t := writeTarget{path: q.path, recursive: recursive}
 	_, err = q.fs.Stat(q.r.Context(), q.path)
@@ -196,13 +198,13 @@ func (q *requestState) prepareLock(recursive bool) (created bool, err error) {
 		return false, err
 	}
 	_, err = q.fs.Put(q.r.Context(), q.path, strings.NewReader(""), space.PutOptions{RejectNameCollision: true, IfNoneMatch: []string{"*"}})
-	if errors.Is(err, space.ErrPrecondition) { // made by someone else in this moment
+	if errors.Is(err, space.ErrPrecondition) { // someone else created the file concurrently
 		return false, nil
 	}
 	return err == nil, err
 }
 
-// refreshLock gives the lock whose token the If header carries a new time.
+// refreshLock extends the lock whose token is in the If header.
 func (q *requestState) refreshLock(ttl time.Duration) error {
 	h, err := parseIfHeader(strings.Join(q.r.Header.Values("If"), " "))
 	if err != nil || len(h.lockTokens()) != 1 {
@@ -221,7 +223,7 @@ func (q *requestState) refreshLock(ttl time.Duration) error {
 	return nil
 }
 
-// findOwnLock returns the account's lock that has the token and covers the request's path.
+// findOwnLock returns the account's lock that has the given token and covers the request path.
 func (q *requestState) findOwnLock(token string) (space.Lock, error) {
 	locks, err := q.fs.Locks(q.r.Context())
 	if err != nil {
@@ -251,7 +253,8 @@ func (q *requestState) handleUnlock() error {
 	return q.respondToWrite(q.path, space.WriteResult{Copies: a.Copies}, false)
 }
 
-// parseLockTimeout reads a Timeout header: the first wish of its list, within maxLockTimeout.
+// parseLockTimeout parses a Timeout header. It returns the first value in the list, limited to
+// [maxLockTimeout].
 func parseLockTimeout(s string) (time.Duration, error) {
 	s, _, _ = strings.Cut(s, ",")
 	s = strings.TrimSpace(s)
@@ -269,7 +272,7 @@ func (q *requestState) writeLockResponse(status int, l space.Lock) {
 	q.writeXML(status, `<D:prop xmlns:D="DAV:"><D:lockdiscovery>`+q.activeLockXML(l)+`</D:lockdiscovery></D:prop>`)
 }
 
-// activeLockXML describes a lock (RFC 4918 §14.1).
+// activeLockXML returns the activelock element that describes a lock (RFC 4918 §14.1).
 func (q *requestState) activeLockXML(l space.Lock) string {
 	depth := "0"
 	if l.Recursive {
@@ -282,7 +285,7 @@ func (q *requestState) activeLockXML(l space.Lock) string {
 		depth, l.Owner, remainingSeconds, escapeXML(l.Token), escapeXML(q.hrefFor(l.Path)))
 }
 
-// hrefFor returns the URL path of a path inside the request's space.
+// hrefFor returns the escaped URL path of a path within the request's space.
 func (q *requestState) hrefFor(p string) string {
 	return escapePath(path.Join(q.urlPrefix(), q.spaceFolder) + p)
 }

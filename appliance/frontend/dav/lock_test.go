@@ -111,7 +111,8 @@ func TestLock_Expires(t *testing.T) {
 	d.expectStatus(204, "PUT", "/a", "x")
 }
 
-// A lock is in the catalog: a box that restarts, or another box, knows it.
+// TestLock_SurvivesHandlerRestart checks that a lock is stored in the catalog, so that a restarted
+// box or another box knows about it.
 func TestLock_SurvivesHandlerRestart(t *testing.T) {
 	d := newTestServer(t)
 	d.expectStatus(201, "PUT", "/a", "x")
@@ -138,9 +139,10 @@ func TestParseLockTimeout(t *testing.T) {
 	}
 }
 
-// TestLock_StaysWithPathAfterRename: a program writes a new file, renames it over the old one and
-// saves once more, as editors, sed -i and rsync do in a mounted folder. The lock of the new
-// file's first name ends, that of the place holds for what stands there now.
+// TestLock_StaysWithPathAfterRename simulates a client that writes a new file, renames it over the
+// old one and saves again. Editors, sed -i and rsync do this in a mounted folder. The lock on the
+// temporary name must end, and the lock on the destination path must apply to the file that is now
+// there.
 func TestLock_StaysWithPathAfterRename(t *testing.T) {
 	runAtBothFormatLevels(t, checkLockStaysWithPath)
 }
@@ -171,7 +173,8 @@ func checkLockStaysWithPath(t *testing.T, d *testServer) {
 	d.expectStatus(204, "PUT", "/file", "free")
 }
 
-// TestLock_InsideMovedFolder end at the old place and hold at the new one.
+// TestLock_InsideMovedFolder checks that when a folder is moved, the locks at the source paths end
+// and the locks at the destination paths remain.
 func TestLock_InsideMovedFolder(t *testing.T) { runAtBothFormatLevels(t, checkLocksInMovedFolders) }
 
 func checkLocksInMovedFolders(t *testing.T, d *testServer) {
@@ -188,7 +191,8 @@ func checkLocksInMovedFolders(t *testing.T, d *testServer) {
 	d.expectStatus(204, "PUT", "/b/f", "z")
 }
 
-// TestLock_EndsWhenFileIsDeleted, so that what is brought back is free.
+// TestLock_EndsWhenFileIsDeleted checks that locks end when their files are deleted, so that a file
+// restored from the trash is unlocked.
 func TestLock_EndsWhenFileIsDeleted(t *testing.T) { runAtBothFormatLevels(t, checkLocksEndOnDelete) }
 
 func checkLocksEndOnDelete(t *testing.T, d *testServer) {

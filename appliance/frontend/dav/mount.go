@@ -10,19 +10,24 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// Mount is the files of a person below a path of another door, which has let the request in and answers its errors (see Explain).
+// Mount exposes a user's files below a path of another frontend. That frontend authenticates the
+// request and writes the error responses (see [ExplainError]).
 type Mount struct {
-	// RootPaths are the URL paths of the top folder, without a slash at the end; first the one by which the request came.
+	// RootPaths lists the URL paths of the root folder, without trailing slashes. The first is the
+	// one that the request used.
 	RootPaths []string
-	// Account is whose they are.
+	// Account is the owner of the files.
 	Account ident.AccountID
-	// FindSpace returns the space in which a clean path lies, and its folder in the top one: none for their own.
+	// FindSpace returns the space that contains a clean path, and the name of that space's folder
+	// in the root folder. The name is empty for the user's own space.
 	FindSpace func(path string) (files *space.FS, folder string, _ error)
-	// OnWrite hears of a write that was meant for a path inside its space, before it is answered; its error is answered instead.
+	// OnWrite is called after a write and before the response is sent. It receives the intended
+	// path within the space. If it returns an error, that error becomes the response.
 	OnWrite func(path string, a space.WriteResult) error
 }
 
-// RelativePath returns the clean path below the top folder that a URL path names; space.ErrNotFound when it lies outside.
+// RelativePath returns the clean path below the root folder that a URL path refers to. It returns
+// [space.ErrNotFound] if the URL path is outside the mount.
 func (m *Mount) RelativePath(urlPath string) (string, error) {
 	for _, root := range m.RootPaths {
 		if rest, ok := strings.CutPrefix(urlPath, root); ok && (rest == "" || rest[0] == '/') {
@@ -40,12 +45,13 @@ func (m *Mount) resolve(p string) (location, error) {
 	return location{spaceFolder: folder, webSpaceName: folder, isAlbum: folder != "", fs: files, path: p}, err
 }
 
-// ServeMount answers a request below a mount.
+// ServeMount handles a request below a mount.
 func (h *Handler) ServeMount(w http.ResponseWriter, r *http.Request, m *Mount) error {
 	return h.newMountRequest(w, r, m).serve()
 }
 
-// PutStaged answers a request that gives kept bytes the path p, with the conditions and times of a PUT.
+// PutStaged handles a request that stores staged content at the path p. It applies the same
+// preconditions and timestamps as a PUT.
 func (h *Handler) PutStaged(w http.ResponseWriter, r *http.Request, m *Mount, p string, c manifest.Content) (err error) {
 	q := h.newMountRequest(w, r, m)
 	if q.location, err = m.resolve(p); err != nil {
@@ -60,7 +66,7 @@ func (h *Handler) newMountRequest(w http.ResponseWriter, r *http.Request, m *Mou
 	return &requestState{handler: h, w: w, r: r, account: m.Account, mount: m}
 }
 
-// urlPrefix is the URL path in front of the request's space.
+// urlPrefix returns the URL path that precedes the folder of the request's space.
 func (q *requestState) urlPrefix() string {
 	if q.mount != nil {
 		return q.mount.RootPaths[0]

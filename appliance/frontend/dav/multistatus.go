@@ -14,13 +14,14 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// A question is what a PROPFIND wants to know of each entry (RFC 4918 §14.20).
+// propRequest describes the properties that a PROPFIND requests for each entry (RFC 4918 §14.20).
 type propRequest struct {
-	names     []xml.Name // none: all that an entry has
+	names     []xml.Name // empty means all properties of the entry
 	onlyNames bool
 }
 
-// parsePropRequest reads the body of a PROPFIND. What allprop includes is passed over: it leaves nothing out.
+// parsePropRequest parses the body of a PROPFIND. It ignores the include element, because allprop
+// already returns every property.
 func parsePropRequest(body []byte) (q propRequest, ok bool) {
 	if len(body) == 0 {
 		return q, true
@@ -43,11 +44,12 @@ func parsePropRequest(body []byte) (q propRequest, ok bool) {
 	return propRequest{onlyNames: doc.Names != nil}, (doc.All == nil) != (doc.Names == nil)
 }
 
-// flushThresholdBytes is how many bytes of an answer are gathered for one write.
+// flushThresholdBytes is the number of bytes of a response that are buffered before they are
+// written.
 const flushThresholdBytes = 60 << 10
 
-// A multistatus is the answer to a PROPFIND on its way. The prefix is D, and elements without content have an end tag:
-// that is the form with which the programs were tried.
+// multistatusWriter writes the response to a PROPFIND. It uses the prefix D and gives empty
+// elements an end tag, because that is the form with which the clients were tested.
 type multistatusWriter struct {
 	*propfindListing
 	propRequest
@@ -55,7 +57,7 @@ type multistatusWriter struct {
 	liveProps []xml.Name
 }
 
-// writeMultistatus tells the properties of all rows.
+// writeMultistatus writes the requested properties of all rows.
 func (l *propfindListing) writeMultistatus(requested propRequest) {
 	m, w := multistatusWriter{propfindListing: l, propRequest: requested, liveProps: livePropNames()}, l.req.w
 	w.Header().Set("Content-Type", "text/xml; charset=utf-8")
@@ -66,11 +68,11 @@ func (l *propfindListing) writeMultistatus(requested propRequest) {
 			continue
 		}
 		if _, err := m.out.WriteTo(w); err != nil {
-			return // the program has left
+			return // the client has disconnected
 		}
 	}
 	m.write("</D:multistatus>")
-	m.out.WriteTo(w) // the same
+	m.out.WriteTo(w) // an error means that the client has disconnected
 }
 
 func (m *multistatusWriter) write(parts ...string) {
@@ -100,7 +102,8 @@ func (m *multistatusWriter) writeResponse(r listingRow) {
 	m.write("</D:response>")
 }
 
-// writeFoundProps writes the properties that are asked for, and returns those named that the entry has not.
+// writeFoundProps writes the requested properties that the entry has. It returns the explicitly
+// named properties that the entry lacks.
 func (m *multistatusWriter) writeFoundProps(info *space.Info) (missing []xml.Name) {
 	stored, names := deadProps(info), m.names
 	if names == nil {
@@ -141,7 +144,7 @@ func (m *multistatusWriter) writeElement(n xml.Name, lang, value string) {
 	m.write(">", value, "</", prefix, n.Local, ">")
 }
 
-// livePropNames are those that liveProp knows.
+// livePropNames returns the names of the properties that liveProp computes.
 func livePropNames() (names []xml.Name) {
 	for _, local := range strings.Fields("resourcetype displayname getcontentlength getcontenttype getetag getlastmodified creationdate supportedlock lockdiscovery " +
 		quotaUsedProp + " " + quotaAvailableProp) {
@@ -150,7 +153,8 @@ func livePropNames() (names []xml.Name) {
 	return names
 }
 
-// liveProp returns a property that the box itself knows, as XML; false when the entry has none of that name.
+// liveProp returns the XML value of a live property, which the box computes itself. It returns
+// false if the entry has no such property.
 func (l *propfindListing) liveProp(info *space.Info, n xml.Name) (string, bool) {
 	if n.Space != "DAV:" {
 		return "", false
@@ -185,7 +189,7 @@ func (l *propfindListing) liveProp(info *space.Info, n xml.Name) (string, bool) 
 	return "", false
 }
 
-// quotaValue returns one of the two properties of RFC 4331.
+// quotaValue returns one of the two quota properties of RFC 4331.
 func (l *propfindListing) quotaValue(name string) string {
 	if name == quotaUsedProp {
 		return strconv.FormatInt(l.usage.Used, 10)
@@ -193,7 +197,7 @@ func (l *propfindListing) quotaValue(name string) string {
 	return strconv.FormatInt(l.usage.Available, 10)
 }
 
-// lockDiscoveryXML describes the locks on a path.
+// lockDiscoveryXML returns the XML that describes the locks on a path.
 func (l *propfindListing) lockDiscoveryXML(p string) string {
 	var b strings.Builder
 	for _, lock := range l.locks {

@@ -59,7 +59,7 @@ func TestPropfind_EscapesFileNames(t *testing.T) {
 	}
 }
 
-// Whatever is asked, the answer is XML.
+// FuzzAnyQuestionHasAnAnswer checks that every valid PROPFIND body gets a well-formed XML response.
 func FuzzAnyQuestionHasAnAnswer(f *testing.F) {
 	f.Add(propfindBody(`<prop><a:b:c/><x xmlns=""/><q:y/><xml:z/><resourcetype><in/></resourcetype></prop>`))
 	f.Add(propfindBody("<propname/>"))

@@ -5,8 +5,9 @@ import (
 	"testing"
 )
 
-// TestNames_EquivalentNameIsRejected: what is answered as stored is found under its
-// name; the second name is refused, whoever asks how, and touches the first one never.
+// TestNames_EquivalentNameIsRejected checks pairs of names that the catalog treats as equivalent. A
+// file that was reported as stored must be found under its name. Every method must reject the
+// second name and must never affect the first file through it.
 func TestNames_EquivalentNameIsRejected(t *testing.T) {
 	for names, level := range map[[2]string]uint64{
 		{"README", "readme"}: 2, {"Été", "été"}: 2, {"Straße", "STRASSE"}: 2, {"Masse", "Maße"}: 2, {"ﬁle", "File"}: 2,
@@ -48,7 +49,8 @@ func TestNames_DistinctNamesCoexist(t *testing.T) {
 	}
 }
 
-// TestNames_DecomposedEqualsPrecomposed: Macs take accents apart.
+// TestNames_DecomposedEqualsPrecomposed checks that decomposed and precomposed names are the same
+// name. macOS sends accented letters in decomposed form.
 func TestNames_DecomposedEqualsPrecomposed(t *testing.T) {
 	d := newTestServer(t)
 	decomposed, precomposed := "/"+escapePath("e\u0301te\u0301"), "/"+escapePath("\u00e9t\u00e9")

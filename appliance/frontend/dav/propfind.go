@@ -18,8 +18,8 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// handlePropfind lists properties. What the answer needs is read before it begins, so
-// that a trouble is an answer of its own and not a document cut in two.
+// handlePropfind handles PROPFIND. It reads everything that the response needs before it starts
+// writing, so that a failure results in an error response and not in a truncated document.
 func (q *requestState) handlePropfind() error {
 	depth := q.r.Header.Get("Depth")
 	if !slices.Contains([]string{"0", "1", "", "infinity"}, depth) {
@@ -41,7 +41,7 @@ func (q *requestState) handlePropfind() error {
 	return nil
 }
 
-// readXMLBody returns the XML of a request.
+// readXMLBody reads and validates the XML body of the request.
 func (q *requestState) readXMLBody() ([]byte, error) {
 	body, err := budget.ReadText(q.r.Context(), q.r.Body, q.r.ContentLength, maxXMLBodyBytes)
 	if errors.Is(err, budget.ErrExhausted) {
@@ -53,8 +53,9 @@ func (q *requestState) readXMLBody() ([]byte, error) {
 	return body, nil
 }
 
-// isValidXML reports whether b is XML, or nothing, whose prefixes all name something
-// (Namespaces in XML 1.0 §2.2, which the decoder does not check).
+// isValidXML reports whether b is empty or is well-formed XML in which no prefix is bound to an
+// empty namespace. Namespaces in XML 1.0 §2.2 forbids such a binding, but the decoder does not
+// check for it.
 func isValidXML(b []byte) bool {
 	d := xml.NewDecoder(bytes.NewReader(b))
 	for {
@@ -71,24 +72,24 @@ func isValidXML(b []byte) bool {
 	}
 }
 
-// A listing is what one PROPFIND sees.
+// propfindListing holds the data that one PROPFIND response reports.
 type propfindListing struct {
 	req                     *requestState
-	withChildren, recursive bool // it has what is in the folder; all below it
+	withChildren, recursive bool // list the folder's children; list all descendants
 
 	rows       []listingRow
-	entryCount int // entries below the first that were read
+	entryCount int // entries read so far below the requested one
 	locks      []space.Lock
 	usage      space.Usage
 }
 
-// A row is a file or folder of a listing.
+// listingRow is one file or folder in a listing.
 type listingRow struct {
-	href string // escaped; that of a folder ends with a slash
+	href string // escaped; ends with a slash for a folder
 	*space.Info
 }
 
-// addRow adds an entry at an escaped path.
+// addRow adds an entry at an escaped URL path.
 func (l *propfindListing) addRow(href string, info *space.Info) listingRow {
 	if info.IsDir && href != "/" {
 		href += "/"
@@ -97,17 +98,18 @@ func (l *propfindListing) addRow(href string, info *space.Info) listingRow {
 	return listingRow{href, info}
 }
 
-// addRequested adds what was asked for, spelled as it was asked for: a Mac looks for its own form of the letters.
+// addRequested adds the requested entry, spelled as in the request. macOS looks for its own Unicode
+// normalization of the name.
 func (l *propfindListing) addRequested(info *space.Info) listingRow {
 	return l.addRow(escapePath(path.Clean(l.req.r.URL.Path)), info)
 }
 
-// addChild adds an entry of a folder.
+// addChild adds an entry of the folder dir.
 func (l *propfindListing) addChild(dir listingRow, info *space.Info) listingRow {
 	return l.addRow(dir.href+escapePath("/" + info.Name)[1:], info)
 }
 
-// load reads all that the answer tells.
+// load reads all data that the response reports.
 func (l *propfindListing) load() error {
 	q := l.req
 	if q.fs == nil {
@@ -128,7 +130,8 @@ func (l *propfindListing) load() error {
 	return l.loadUsageAndLocks()
 }
 
-// loadChildren reads what is in a folder; all below it when deep, but no more than the door lists at once.
+// loadChildren reads the entries of a folder. For a recursive listing, it reads all descendants and
+// fails if there are more than the configured maximum.
 func (l *propfindListing) loadChildren(dir listingRow) error {
 	infos, err := l.req.fs.List(l.req.r.Context(), dir.Path)
 	if err != nil {
@@ -148,8 +151,8 @@ func (l *propfindListing) loadChildren(dir listingRow) error {
 	return nil
 }
 
-// loadUsageAndLocks reads what properties tell beyond the entries themselves: together, for a box
-// without a copy asks another house for each.
+// loadUsageAndLocks reads the storage usage and the locks. It reads them concurrently, because a
+// box without a replica has to ask another house for each.
 func (l *propfindListing) loadUsageAndLocks() (err error) {
 	var wg sync.WaitGroup
 	wg.Go(func() { l.usage = usageOrUnknown(l.req.r.Context(), l.req.fs) })
@@ -158,21 +161,22 @@ func (l *propfindListing) loadUsageAndLocks() (err error) {
 	return err
 }
 
-// loadSpaces reads the folder that has the spaces of the account, which is as old
-// as the newest and as large as all; at the top of the server stands that folder alone.
+// loadSpaces reads the DAV root, which contains the account's spaces. Its time is that of the
+// newest space, and its usage is the total of all spaces. The root of the server contains only this
+// folder.
 func (l *propfindListing) loadSpaces() error {
 	q, root := l.req, l.addRequested(&space.Info{IsDir: true})
 	folders, err := l.loadOwnSpaces(root.Info)
 	switch {
 	case err != nil || !l.withChildren:
 		return err
-	case l.recursive: // what is in the spaces is asked for one by one
+	case l.recursive: // clients must list each space separately
 		return &statusError{http.StatusForbidden, errTreeTooLarge}
 	case q.isServerRoot():
 		l.addChild(root, &space.Info{Name: strings.TrimPrefix(q.handler.cfg.Prefix, "/"), IsDir: true, ModTime: root.ModTime})
 		return nil
 	}
-	all, err := q.listSharedFolders() // none is asked anything: it may be out of reach
+	all, err := q.listSharedFolders() // does not access the spaces, which may be unreachable
 	for _, a := range all {
 		folders = append(folders, space.Info{Name: a.folderName, IsDir: true, ModTime: a.created})
 	}
@@ -182,7 +186,8 @@ func (l *propfindListing) loadSpaces() error {
 	return err
 }
 
-// loadOwnSpaces returns the account's own spaces as folders, and counts them into the one that has them.
+// loadOwnSpaces returns the account's own spaces as folders. It adds their usage to the listing and
+// updates the time of root.
 func (l *propfindListing) loadOwnSpaces(root *space.Info) (folders []space.Info, err error) {
 	q := l.req
 	names, err := q.handler.cfg.Spaces.SpaceNames(q.r.Context(), q.account)
@@ -205,7 +210,8 @@ func (l *propfindListing) loadOwnSpaces(root *space.Info) (folders []space.Info,
 	return folders, nil
 }
 
-// usageOrUnknown returns the room of a space; where it cannot be counted, the files are still told.
+// usageOrUnknown returns the storage usage of a space. It returns an unknown usage on error, so
+// that the files can still be listed.
 func usageOrUnknown(ctx context.Context, fs *space.FS) space.Usage {
 	u, err := fs.Usage(ctx)
 	if err != nil {

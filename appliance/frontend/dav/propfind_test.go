@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// parseHrefs returns what a multistatus lists.
+// parseHrefs returns the hrefs that a multistatus response lists.
 func parseHrefs(t *testing.T, body string) []string {
 	t.Helper()
 	var m struct {

@@ -13,8 +13,8 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// handleProppatch sets and removes dead properties. golang.org/x/net/webdav reads and writes the XML;
-// locks and the If header are judged before.
+// handleProppatch sets and removes dead properties. It checks the locks and the If header first,
+// and then lets golang.org/x/net/webdav parse the request and write the response.
 func (q *requestState) handleProppatch() error {
 	opt, err := q.parseWriteOptions()
 	if err != nil {
@@ -38,13 +38,14 @@ func (q *requestState) handleProppatch() error {
 	return nil
 }
 
-// singleEntryFS is as much of a file system as the library uses for a PROPPATCH.
+// singleEntryFS implements only as much of a file system as the WebDAV library uses for a
+// PROPPATCH.
 type singleEntryFS struct {
-	webdav.FileSystem // nil
+	webdav.FileSystem // always nil
 	file              *proppatchFile
 }
 
-// Stat says that the entry is there; the library wants no more of it.
+// Stat reports that the entry exists. The library needs no further information.
 func (singleEntryFS) Stat(context.Context, string) (os.FileInfo, error) { return nil, nil }
 
 // OpenFile returns the entry.
@@ -52,9 +53,9 @@ func (o singleEntryFS) OpenFile(context.Context, string, int, os.FileMode) (webd
 	return o.file, nil
 }
 
-// An entry is a file or directory whose properties are set.
+// proppatchFile is the file or directory whose properties are changed.
 type proppatchFile struct {
-	webdav.File // nil: no bytes are behind it
+	webdav.File // always nil; the content is never accessed
 	req         *requestState
 	opt         space.WriteOptions
 }
@@ -64,28 +65,29 @@ var _ webdav.DeadPropsHolder = (*proppatchFile)(nil)
 // Close does nothing.
 func (e *proppatchFile) Close() error { return nil }
 
-// DeadProps is not used: the door answers PROPFIND itself.
+// DeadProps is never called, because this package handles PROPFIND itself.
 func (e *proppatchFile) DeadProps() (map[xml.Name]webdav.Property, error) {
 	return nil, os.ErrPermission
 }
 
-// noopLockSystem satisfies the library, which takes a passing lock around a PROPPATCH.
+// noopLockSystem is a lock system that does nothing. The WebDAV library needs one because it takes
+// a temporary lock around a PROPPATCH.
 type noopLockSystem struct{}
 
 var _ webdav.LockSystem = noopLockSystem{}
 
-// Confirm is not used: the If header was judged before.
+// Confirm is never called, because the If header has already been evaluated and removed.
 func (noopLockSystem) Confirm(time.Time, string, string, ...webdav.Condition) (func(), error) {
 	return func() {}, nil
 }
 
-// Create takes no lock.
+// Create succeeds without taking a lock.
 func (noopLockSystem) Create(time.Time, webdav.LockDetails) (string, error) { return "none", nil }
 
-// Refresh knows no lock.
+// Refresh always reports that the lock does not exist.
 func (noopLockSystem) Refresh(time.Time, string, time.Duration) (webdav.LockDetails, error) {
 	return webdav.LockDetails{}, webdav.ErrNoSuchLock
 }
 
-// Unlock has nothing to do.
+// Unlock does nothing.
 func (noopLockSystem) Unlock(time.Time, string) error { return nil }

@@ -13,7 +13,7 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// deadProps returns the properties that programs have set, by their names.
+// deadProps returns the properties that clients have set, sorted by name.
 func deadProps(info *space.Info) (list []webdav.Property) {
 	if len(info.Props) == 0 {
 		return nil
@@ -26,7 +26,7 @@ func deadProps(info *space.Info) (list []webdav.Property) {
 	return list
 }
 
-// Patch stores changed properties, all or none.
+// Patch applies the property changes atomically: either all of them or none.
 func (e *proppatchFile) Patch(patches []webdav.Proppatch) ([]webdav.Propstat, error) {
 	c := propUpdate{props: map[string][]byte{}}
 	for _, patch := range patches {
@@ -44,21 +44,22 @@ func (e *proppatchFile) Patch(patches []webdav.Proppatch) ([]webdav.Propstat, er
 		t := space.ExplainErrorIn(q.translator(), err)
 		return c.propstats(t.Status, t.String()), nil
 	}
-	a.Info = space.Info{} // a PROPPATCH answers no ETag
+	a.Info = space.Info{} // a PROPPATCH response has no ETag
 	q.setWriteHeaders(a)
 	return c.propstats(http.StatusOK, ""), nil
 }
 
-// A propUpdate is a PROPPATCH on its way.
+// propUpdate collects the changes of one PROPPATCH.
 type propUpdate struct {
-	props         map[string][]byte // those that change; nil for one that is removed
+	props         map[string][]byte // changed properties; nil removes a property
 	times         timeUpdate
 	names         []xml.Name
-	failureStatus []int // for each name the status that says why it cannot be, else 0
-	hasFailure    bool  // there is one of those
+	failureStatus []int // for each name, its failure status or 0
+	hasFailure    bool  // at least one property has a failure status
 }
 
-// apply changes one property; a status says why that cannot be.
+// apply records the change of one property. It returns the HTTP status that explains why the change
+// is not possible, or 0 if it is possible.
 func (c *propUpdate) apply(p webdav.Property, remove bool) (status int) {
 	key, value := encodeProp(p)
 	kind := timePropKindOf(p.XMLName)
@@ -68,7 +69,7 @@ func (c *propUpdate) apply(p webdav.Property, remove bool) (status int) {
 	case remove:
 		c.props[key] = nil
 	case kind != notTimeProp && !c.times.setFromProp(kind, p):
-		status = http.StatusConflict // 200 would say that it was kept
+		status = http.StatusConflict // 200 would claim that the time was stored
 	case !isExtraLiveProp(p.XMLName):
 		c.props[key] = value
 	}
@@ -82,7 +83,8 @@ func (c *propUpdate) apply(p webdav.Property, remove bool) (status int) {
 	return status
 }
 
-// propstats tells the status of all properties but those that have one of their own.
+// propstats returns the result of the PROPPATCH. Each property gets the given status, unless it has
+// a failure status of its own.
 func (c *propUpdate) propstats(status int, text string) (list []webdav.Propstat) {
 	for i, name := range c.names {
 		s := status
@@ -98,7 +100,8 @@ func (c *propUpdate) propstats(status int, text string) (list []webdav.Propstat)
 	return list
 }
 
-// isExtraLiveProp reports whether we answer a DAV: property that the library does not know.
+// isExtraLiveProp reports whether n is a DAV: property that this package computes and that the
+// WebDAV library does not recognize as a live property.
 func isExtraLiveProp(n xml.Name) bool {
 	switch n.Local {
 	case "lockdiscovery", writableTimePrefix + "creationdate", writableTimePrefix + "getlastmodified", quotaUsedProp, quotaAvailableProp:
@@ -107,27 +110,30 @@ func isExtraLiveProp(n xml.Name) bool {
 	return false
 }
 
-// The properties of RFC 4331.
+// The quota properties of RFC 4331.
 const (
 	quotaUsedProp      = "quota-used-bytes"
 	quotaAvailableProp = "quota-available-bytes"
 )
 
-// encodeProp returns how a property is stored: "{namespace}name" → language, a new line, XML.
+// encodeProp returns the stored form of a property. The key is "{namespace}name". The value is the
+// language, a newline, and the XML.
 func encodeProp(p webdav.Property) (key string, value []byte) {
 	return PropKey(p.XMLName), append([]byte(p.Lang+"\n"), p.InnerXML...)
 }
 
-// PropKey returns the name under which a property that programs set is stored.
+// PropKey returns the key under which a property that clients set is stored.
 func PropKey(n xml.Name) string { return "{" + n.Space + "}" + n.Local }
 
-// DeadPropValue returns the XML that a program has set as the value of a property.
+// DeadPropValue returns the XML value that a client has set for a property. It returns false if the
+// property is not set.
 func DeadPropValue(info space.Info, n xml.Name) (string, bool) {
 	_, inner, ok := strings.Cut(string(info.Props[PropKey(n)]), "\n")
 	return inner, ok
 }
 
-// decodeProp reads what encodeProp wrote. Other keys are properties of other doors.
+// decodeProp is the inverse of encodeProp. It returns false for keys in any other format, which
+// belong to other frontends.
 func decodeProp(key string, value []byte) (webdav.Property, bool) {
 	i := strings.LastIndexByte(key, '}')
 	lang, inner, ok := strings.Cut(string(value), "\n")

@@ -13,20 +13,21 @@ import (
 	"redhen/appliance/media/filetype"
 )
 
-// webFilesPath is where a box shows the same folders to people.
+// webFilesPath is the path at which the web interface shows the same folders.
 const webFilesPath = "/files"
 
-// handleGet answers GET and HEAD, with ranges and conditions. Who opens a folder in a browser is led to its page.
+// handleGet handles GET and HEAD, including ranges and conditional requests. A browser that opens a
+// folder is redirected to the folder's page in the web interface.
 func (q *requestState) handleGet() error {
 	err := q.sendFile()
-	if errors.Is(err, space.ErrIsDirectory) && strings.HasPrefix(q.r.Header.Get("Accept"), "text/html,application/xhtml+xml") { // a browser
+	if errors.Is(err, space.ErrIsDirectory) && strings.HasPrefix(q.r.Header.Get("Accept"), "text/html,application/xhtml+xml") { // the client is a browser
 		http.Redirect(q.w, q.r, escapePath(path.Join(webFilesPath, q.webSpaceName, q.path)), http.StatusSeeOther)
 		return nil
 	}
 	return err
 }
 
-// sendFile answers with a file.
+// sendFile sends the content of a file.
 func (q *requestState) sendFile() error {
 	if q.fs == nil || q.path == "/" {
 		return &statusError{http.StatusMethodNotAllowed, space.ErrIsDirectory}
@@ -41,8 +42,8 @@ func (q *requestState) sendFile() error {
 	header.Set("ETag", info.ETag())
 	header.Set("Content-Type", detectContentType(f))
 	header.Set("Cache-Control", "private, no-cache")
-	header.Set("Last-Modified", info.ModTime.UTC().Format(http.TimeFormat)) // the library leaves 1 January 1970 out
-	// A page that somebody stored must not act with the rights of our own pages.
+	header.Set("Last-Modified", info.ModTime.UTC().Format(http.TimeFormat)) // net/http omits the header for 1 January 1970
+	// An uploaded HTML page must not run with the privileges of the web interface.
 	header.Set("Content-Security-Policy", "sandbox")
 	header.Set("X-Content-Type-Options", "nosniff")
 	w := &deferredStatusWriter{ResponseWriter: q.w}
@@ -58,9 +59,10 @@ func (q *requestState) sendFile() error {
 	return nil
 }
 
-// detectContentType goes by the name, and looks at the bytes where that does not do: for the coding
-// of a text, and what a file without an ending is; but never at those in another house, for
-// programs ask for a part of a film again and again.
+// detectContentType returns the media type of a file based on its name. It inspects the content
+// only to find the charset of a text file or the type of a file without a known extension. It never
+// fetches content from another house for this, because clients request ranges of a video over and
+// over.
 func detectContentType(f *space.File) string {
 	name := f.Info().Name
 	if k, known := filetype.FromName(name); (!known || k.Category == filetype.Text) && f.IsLocal() {
@@ -71,21 +73,21 @@ func detectContentType(f *space.File) string {
 	return space.ContentType(name)
 }
 
-// escapePath returns a path as a header or href carries it.
+// escapePath escapes a path for use in a header or an href.
 func escapePath(p string) string { return (&url.URL{Path: p}).EscapedPath() }
 
-// A deferredStatusWriter holds the status back until there are bytes, so that a file whose
-// first bytes are not in reach can still be answered with a sentence.
+// deferredStatusWriter delays the status line until the first bytes of the body are written. If the
+// first bytes of a file are unavailable, the handler can therefore still send an error message.
 type deferredStatusWriter struct {
 	http.ResponseWriter
 	status     int
 	statusSent bool
 }
 
-// WriteHeader remembers the status.
+// WriteHeader records the status without sending it.
 func (w *deferredStatusWriter) WriteHeader(status int) { w.status = status }
 
-// Write sends the status, then the bytes.
+// Write sends the status, if it has not been sent yet, and then b.
 func (w *deferredStatusWriter) Write(b []byte) (int, error) {
 	w.flushStatus()
 	return w.ResponseWriter.Write(b)
@@ -98,13 +100,13 @@ func (w *deferredStatusWriter) flushStatus() {
 	}
 }
 
-// A errorRecordingReader remembers the error that ended its reading, which http.ServeContent swallows.
+// errorRecordingReader records the error that ended reading, which http.ServeContent discards.
 type errorRecordingReader struct {
 	io.ReadSeeker
 	err error
 }
 
-// Read reads and remembers.
+// Read implements io.Reader and records any error other than io.EOF.
 func (f *errorRecordingReader) Read(b []byte) (int, error) {
 	n, err := f.ReadSeeker.Read(b)
 	if err != nil && err != io.EOF {

@@ -6,20 +6,22 @@ import (
 	"testing"
 )
 
-// win32ProppatchBody is what the Explorer sends after a file's bytes.
+// win32ProppatchBody returns the PROPPATCH body that Windows Explorer sends after the content of a
+// file.
 func win32ProppatchBody(modified string) string {
 	return `<?xml version="1.0" encoding="utf-8" ?><D:propertyupdate xmlns:D="DAV:" xmlns:Z="urn:schemas-microsoft-com:"><D:set><D:prop>` +
 		`<Z:Win32CreationTime>Mon, 05 Nov 2018 10:00:00 GMT</Z:Win32CreationTime><Z:Win32LastAccessTime>Thu, 24 Dec 2026 18:00:00 GMT</Z:Win32LastAccessTime>` +
 		`<Z:Win32LastModifiedTime>` + modified + `</Z:Win32LastModifiedTime><Z:Win32FileAttributes>00000020</Z:Win32FileAttributes></D:prop></D:set></D:propertyupdate>`
 }
 
-// TestWindowsExplorer_CopiesFile in the order of its requests: nothing, an empty file, a
-// lock, times, the bytes, times, the end of the lock.
+// TestWindowsExplorer_CopiesFile replays the requests with which Windows Explorer copies a file. In
+// order, it checks that the file does not exist, creates an empty file, locks it, sets the times,
+// uploads the content, sets the times again, and unlocks the file.
 func TestWindowsExplorer_CopiesFile(t *testing.T) {
 	const modified = "Tue, 06 Nov 2018 11:07:03 GMT"
 	d := newTestServer(t)
 	agent := "User-Agent: Microsoft-WebDAV-MiniRedir/10.0.19045"
-	for _, path := range []string{"/a%20photo.jpg", "/a%20photo.jpg"} { // the second time it is replaced
+	for _, path := range []string{"/a%20photo.jpg", "/a%20photo.jpg"} { // the second round replaces the file
 		if d.doRequest("PROPFIND", path, "", "Depth: 0", agent).status == 404 {
 			d.expectStatus(201, "PUT", path, "", agent)
 		}
@@ -43,8 +45,9 @@ func TestWindowsExplorer_CopiesFile(t *testing.T) {
 	d.expectStatus(201, "MOVE", "/a%20photo.jpg", "", "Destination: "+d.url+"/A%20Photo.jpg", "Overwrite: F", agent)
 }
 
-// TestMacFinder_CopiesFile: without an announced length, by a name in parts, and with what
-// Macs keep beside a file.
+// TestMacFinder_CopiesFile replays the requests with which the macOS Finder copies a file. The
+// Finder sends no Content-Length, uses a decomposed Unicode name, and also uploads a "._" metadata
+// file.
 func TestMacFinder_CopiesFile(t *testing.T) {
 	d := newTestServer(t)
 	name := escapePath("Cafe\u0301.txt")

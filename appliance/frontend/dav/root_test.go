@@ -6,8 +6,9 @@ import (
 	"testing"
 )
 
-// TestWindows_DiscoversFolderFromServerRoot: it asks at the top of the server first, then at
-// every folder on the way; none is of the year 1.
+// TestWindows_DiscoversFolderFromServerRoot checks the requests of Windows, which queries the root
+// of the server first and then every folder on the way down. No folder may have a date in the year
+// 1.
 func TestWindows_DiscoversFolderFromServerRoot(t *testing.T) {
 	d := newTestServer(t)
 	send := func(method, path, depth string, password bool) *httptest.ResponseRecorder {
@@ -44,7 +45,8 @@ func TestWindows_DiscoversFolderFromServerRoot(t *testing.T) {
 	}
 }
 
-// TestPropfind_ReportsQuotaForEveryFolder is told for every folder, as its own words for who asks by name.
+// TestPropfind_ReportsQuotaForEveryFolder checks that every folder reports its used and available
+// bytes to a client that requests those properties by name.
 func TestPropfind_ReportsQuotaForEveryFolder(t *testing.T) {
 	d := newTestServer(t)
 	d.expectStatus(201, "MKCOL", "/dir", "")
@@ -57,7 +59,8 @@ func TestPropfind_ReportsQuotaForEveryFolder(t *testing.T) {
 	}
 }
 
-// TestGet_RedirectsBrowserToWebInterface: people try the address of a folder there first.
+// TestGet_RedirectsBrowserToWebInterface checks that a browser is redirected to the web interface.
+// Users tend to try the URL of a folder in a browser first.
 func TestGet_RedirectsBrowserToWebInterface(t *testing.T) {
 	d := newTestServer(t)
 	d.expectStatus(201, "MKCOL", "/Old%20hens", "")
@@ -71,5 +74,5 @@ func TestGet_RedirectsBrowserToWebInterface(t *testing.T) {
 			t.Errorf("%s: %d to %q, want %q", path, w.Code, got, want)
 		}
 	}
-	d.expectStatus(405, "GET", "/Old%20hens", "") // a program must not take a page for the file
+	d.expectStatus(405, "GET", "/Old%20hens", "") // other clients must not mistake a web page for the file
 }

@@ -9,21 +9,22 @@ import (
 	"redhen/appliance/feature/site"
 )
 
-// SiteLister finds the websites of the circle; site.Sites does.
+// SiteLister finds the websites of the circle. [site.Sites] implements it.
 type SiteLister interface {
 	List() ([]site.Site, error)
 	ByName(name string) (site.Site, error)
 }
 
-// sharedFolder is an album or a site as a folder below the door's prefix.
+// sharedFolder is an album or a site that appears as a folder in the DAV root.
 type sharedFolder struct {
 	folderName, spaceName string
 	created               time.Time
 	isSite                bool
 }
 
-// listSharedFolders returns the albums and sites of the account. Where one of each has the same name, the older
-// keeps it: a program that writes there must not find itself in another space one day.
+// listSharedFolders returns the albums and sites of the account. If an album and a site have the
+// same name, the older one keeps the name. A client that writes to a folder must never find that
+// the folder has come to stand for a different space.
 func (q *requestState) listSharedFolders() (all []sharedFolder, err error) {
 	var albums []album.Album
 	var sites []site.Site

@@ -11,21 +11,22 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// handlePut stores the body as it arrives.
+// handlePut handles PUT. It streams the body into the store as it arrives.
 func (q *requestState) handlePut() error {
 	if strings.HasSuffix(q.r.URL.Path, "/") {
 		return &statusError{http.StatusMethodNotAllowed, space.ErrIsDirectory}
 	}
-	if q.r.Header.Get("Content-Range") != "" { // RFC 9110 §14.5: never store a part as the whole
+	if q.r.Header.Get("Content-Range") != "" { // RFC 9110 §14.5: never store a part as the whole file
 		return &statusError{http.StatusBadRequest, errBadRequest}
 	}
-	expected, _ := strconv.ParseInt(q.r.Header.Get("X-Expected-Entity-Length"), 10, 64) // the Finder sends no other length
+	expected, _ := strconv.ParseInt(q.r.Header.Get("X-Expected-Entity-Length"), 10, 64) // the only length that the macOS Finder sends
 	return q.storeFile(func(opt space.PutOptions) (space.WriteResult, error) {
 		return q.fs.Put(q.r.Context(), q.path, space.WithSizeHint(q.r.Body, expected), opt)
 	})
 }
 
-// storeFile has put give the file its new content, as the headers of the request want it.
+// storeFile checks the preconditions, calls put with the options from the request headers, and
+// sends the response.
 func (q *requestState) storeFile(put func(space.PutOptions) (space.WriteResult, error)) error {
 	opt, err := q.parsePutOptions()
 	if err != nil {
@@ -45,7 +46,7 @@ func (q *requestState) storeFile(put func(space.PutOptions) (space.WriteResult, 
 	return q.respondToWrite(q.path, a, a.Created)
 }
 
-// parsePutOptions reads the headers of a PUT.
+// parsePutOptions parses the headers of a PUT.
 func (q *requestState) parsePutOptions() (opt space.PutOptions, err error) {
 	header := q.r.Header
 	if opt.WriteOptions, err = q.parseWriteOptions(); err != nil {
@@ -57,15 +58,15 @@ func (q *requestState) parsePutOptions() (opt space.PutOptions, err error) {
 	if created, ok := ParseDate(header.Get("X-OC-Ctime")); ok {
 		opt.CreationTime = created
 	}
-	opt.RejectNameCollision = true // what is answered as stored must be found at its address
+	opt.RejectNameCollision = true // a file reported as stored must be found at the requested URL
 	opt.Size = q.r.ContentLength
 	opt.IfMatch = splitETags(header.Values("If-Match"))
 	opt.IfNoneMatch = splitETags(header.Values("If-None-Match"))
 	return opt, nil
 }
 
-// parseOwnCloudMtime reads the X-OC-Mtime header, as ownCloud's programs and rclone send it. A time
-// that no file can have is taken as none: the file matters more.
+// parseOwnCloudMtime parses the X-OC-Mtime header, which ownCloud clients and rclone send. A time
+// that cannot be stored is ignored, because storing the file matters more.
 func parseOwnCloudMtime(s string) (time.Time, error) {
 	if s == "" {
 		return time.Time{}, nil
@@ -80,11 +81,11 @@ func parseOwnCloudMtime(s string) (time.Time, error) {
 	return t, nil
 }
 
-// splitETags splits lists of entity tags; a tag is kept with its quotes.
+// splitETags splits header values that are lists of entity tags. Each tag keeps its quotes.
 func splitETags(values []string) []string {
 	var all []string
 	for _, v := range values {
-		for t := range strings.SplitSeq(v, ",") { // our own tags have no comma
+		for t := range strings.SplitSeq(v, ",") { // our own ETags contain no commas
 			if t = strings.TrimSpace(t); t != "" {
 				all = append(all, t)
 			}
@@ -131,7 +132,8 @@ func (q *requestState) handleDelete() error {
 	return q.respondToWrite(q.path, a, false)
 }
 
-// parseDestination reads where a COPY or MOVE goes, and whether it may replace what is there.
+// parseDestination parses the destination of a COPY or MOVE, and whether an existing resource there
+// may be replaced.
 func (q *requestState) parseDestination() (to location, overwrite bool, err error) {
 	u, err := url.Parse(q.r.Header.Get("Destination"))
 	if err != nil || u.Path == "" {
@@ -151,7 +153,8 @@ func (q *requestState) parseDestination() (to location, overwrite bool, err erro
 	return to, q.r.Header.Get("Overwrite") != "F", nil
 }
 
-// checkSourceAndDest is guard for a COPY or MOVE, which replaces all that is at its destination.
+// checkSourceAndDest is like checkPreconditions for a COPY or MOVE. It also checks the destination,
+// where everything is replaced.
 func (q *requestState) checkSourceAndDest(to location, sources ...writeTarget) error {
 	dest := writeTarget{path: to.path, recursive: true, changesParent: true}
 	if q.inSameSpace(to) {
@@ -163,12 +166,14 @@ func (q *requestState) checkSourceAndDest(to location, sources ...writeTarget) e
 	return q.checkLocksInOtherSpace(to.fs, dest)
 }
 
-// isOtherServer reports whether an address is that of another server. Below a mount only its path counts: proxies rename hosts.
+// isOtherServer reports whether a URL refers to another server. Below a mount, only the path
+// counts, because proxies rewrite host names.
 func (q *requestState) isOtherServer(u *url.URL) bool {
 	return q.mount == nil && u.Host != "" && !isSameHost(u.Host, q.r.Host)
 }
 
-// isSameHost compares two hosts as programs write them: some add the port that is meant anyway.
+// isSameHost reports whether two hosts are equal, ignoring case and the default ports, which some
+// clients add.
 func isSameHost(a, b string) bool {
 	trimDefaultPort := func(host string) string { return strings.TrimSuffix(strings.TrimSuffix(host, ":80"), ":443") }
 	return strings.EqualFold(trimDefaultPort(a), trimDefaultPort(b))
@@ -223,7 +228,8 @@ func (q *requestState) handleMove() error {
 	return q.respondToCopyOrMove(to.path, a, err)
 }
 
-// respondToCopyOrMove answers a COPY or MOVE, whose refusals have statuses of their own (RFC 4918 §9.8.5, §9.9.4).
+// respondToCopyOrMove sends the response to a COPY or MOVE. These methods have their own statuses
+// for some errors (RFC 4918 §9.8.5, §9.9.4).
 func (q *requestState) respondToCopyOrMove(to string, a space.WriteResult, err error) error {
 	switch {
 	case errors.Is(err, space.ErrExists):

@@ -1,6 +1,8 @@
-// Package davxml reads and writes the XML of WebDAV in the one form that all apps understand.
-// The iPhone's app finds elements by the letters of their prefixes, and reads only the first
-// propstat of a response: so the prefixes are fixed and declared at the top, and what was found comes first.
+// Package davxml reads WebDAV XML and writes it in the one form that all clients understand.
+//
+// The iPhone app identifies elements by their literal prefixes and reads only the first propstat of
+// a response. The prefixes are therefore fixed and declared on the root element, and the properties
+// that were found come first.
 package davxml
 
 import (
@@ -10,7 +12,7 @@ import (
 	"unicode/utf8"
 )
 
-// The namespaces that have a fixed prefix.
+// The XML namespaces that have a fixed prefix. The comment on each gives its prefix.
 const (
 	NamespaceDAV            = "DAV:"                           // d
 	NamespaceSabre          = "http://sabredav.org/ns"         // s
@@ -22,12 +24,12 @@ const (
 	NamespaceAppleICal      = "http://apple.com/ns/ical/"      // ical
 )
 
-// ContentType is that of every document; ownCloud's programs refuse text/xml.
+// ContentType is the media type of every response. ownCloud clients reject text/xml.
 const ContentType = "application/xml; charset=utf-8"
 
 const xmlDeclaration = `<?xml version="1.0" encoding="utf-8"?>` + "\n"
 
-// fixedPrefixes are those by which values may name elements.
+// fixedPrefixes returns the pairs of prefix and namespace that property values may use.
 func fixedPrefixes() [][2]string {
 	return [][2]string{
 		{"d", NamespaceDAV}, {"s", NamespaceSabre}, {"oc", NamespaceOwnCloud}, {"nc", NamespaceNextcloud},
@@ -35,13 +37,14 @@ func fixedPrefixes() [][2]string {
 	}
 }
 
-// Name returns the name of an element.
+// Name returns the XML name with the given namespace and local name.
 func Name(namespace, local string) xml.Name { return xml.Name{Space: namespace, Local: local} }
 
-// EscapeText returns s as it stands in XML. Carriage returns survive the reading; what XML cannot carry becomes U+FFFD.
+// EscapeText escapes s for use in XML. Carriage returns are escaped so that they survive parsing.
+// Characters that XML cannot represent become U+FFFD.
 func EscapeText(s string) string {
 	var b strings.Builder
-	copied := 0 // so many bytes of s are in b
+	copied := 0 // number of bytes of s that have been written to b
 	for i, r := range s {
 		if replacement := escapeRune(r); replacement != "" {
 			_, size := utf8.DecodeRuneInString(s[i:])
@@ -60,7 +63,8 @@ func EscapeText(s string) string {
 	return b.String()
 }
 
-// escapeRune returns what is written for a letter that cannot stand for itself.
+// escapeRune returns the replacement for a character that cannot appear literally in XML, or "" if
+// the character needs none.
 func escapeRune(r rune) string {
 	switch {
 	case r > '>' && r < utf8.RuneError:
@@ -81,9 +85,9 @@ func escapeRune(r rune) string {
 	return ""
 }
 
-// HrefElement returns the element that names a path of this server.
+// HrefElement returns the href element for a path on this server.
 func HrefElement(path string) string {
 	escaped := (&url.URL{Path: path}).EscapedPath()
-	escaped = strings.ReplaceAll(escaped, "+", "%2B") // some apps read it as a space
+	escaped = strings.ReplaceAll(escaped, "+", "%2B") // some clients read "+" as a space
 	return "<d:href>" + strings.ReplaceAll(escaped, "&", "%26") + "</d:href>"
 }

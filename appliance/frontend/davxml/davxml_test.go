@@ -47,7 +47,8 @@ func TestReadBody_RejectsOversizedDocuments(t *testing.T) {
 	}
 }
 
-// Whatever is asked and whatever a value holds, the answer is XML.
+// FuzzEveryAnswerCanBeRead checks that the response is well-formed XML for any request and any
+// property value.
 func FuzzEveryAnswerCanBeRead(f *testing.F) {
 	f.Add(propfindBody, "/a", "a\r\nb]]>\x00\xff")
 	f.Add(`<propfind xmlns="DAV:"><prop><a:b:c/><x xmlns=""/><q:y/><xml:z/></prop></propfind>`, "/<", "")

@@ -2,8 +2,9 @@ package davxml
 
 import "strings"
 
-// InnerXML returns what is in the element as XML that can stand anywhere: each element names its own namespace.
-// Text beside elements comes before them, and attributes of other namespaces are dropped.
+// InnerXML returns the content of the element as self-contained XML, in which each element declares
+// its own namespace. Text that is mixed with child elements is moved before them. Attributes that
+// have a namespace are dropped.
 func (e *Element) InnerXML() string {
 	var b strings.Builder
 	e.writeInnerXML(&b)
@@ -31,7 +32,8 @@ func (e *Element) writeInnerXML(b *strings.Builder) {
 	}
 }
 
-// ValidChildren returns the children, but for those whose names could not be written again.
+// ValidChildren returns the child elements, except those whose names could not be written back as
+// XML.
 func (e *Element) ValidChildren() (all []*Element) {
 	if e == nil {
 		return nil
@@ -44,7 +46,7 @@ func (e *Element) ValidChildren() (all []*Element) {
 	return all
 }
 
-// InnerText returns the text of what Inner has returned.
+// InnerText returns the text of a fragment that [Element.InnerXML] returned.
 func InnerText(inner string) string {
 	e, _ := parseDocument([]byte("<a>" + inner + "</a>"))
 	return e.Text()

@@ -8,18 +8,21 @@ import (
 	"strings"
 )
 
-// PropLookup gives the value of a property as XML, in which elements have the fixed prefixes; false when there is none.
+// PropLookup returns the value of a property as XML whose elements use the fixed prefixes. It
+// returns false if the property does not exist.
 type PropLookup func(xml.Name) (value string, ok bool)
 
-// MultistatusWriter is a multistatus on its way. Whatever can fail is read before it begins: half a list looks like a short one.
+// MultistatusWriter writes a multistatus response. Everything that can fail must be read before the
+// response is started, because a client cannot tell a truncated listing from a short one.
 type MultistatusWriter struct {
 	out          *bufio.Writer
 	requested    PropRequest
 	prefixes     map[string]string // by namespace
-	missingProps []xml.Name        // of the last response; its room serves the next
+	missingProps []xml.Name        // from the last response; reused to avoid allocations
 }
 
-// BeginMultistatus answers 207. The names beyond those asked for are all others that Statuses will be given.
+// BeginMultistatus starts a 207 response. extraNames must include every property name that will be
+// written and that is not among the requested ones, so that its namespace can be declared.
 func BeginMultistatus(w http.ResponseWriter, requested PropRequest, extraNames ...xml.Name) *MultistatusWriter {
 	w.Header().Set("Content-Type", ContentType)
 	w.WriteHeader(http.StatusMultiStatus)
@@ -42,14 +45,15 @@ func (a *MultistatusWriter) declareNamespace(prefix, namespace string) {
 	a.write(" xmlns:", prefix, `="`, EscapeText(namespace), `"`)
 }
 
-// write leaves errors to the connection: a program that has left reads no more.
+// write ignores write errors, because a client that has disconnected reads nothing more.
 func (a *MultistatusWriter) write(parts ...string) {
 	for _, s := range parts {
 		a.out.WriteString(s)
 	}
 }
 
-// WriteResponse tells the properties of one path: those asked for, or else those of usual that it has.
+// WriteResponse writes the properties of one path. It writes the requested properties or, if none
+// were named, those in defaults that the resource has.
 func (a *MultistatusWriter) WriteResponse(path string, defaults []xml.Name, props PropLookup) {
 	names, named := a.requested.Names, len(a.requested.Names) > 0
 	if !named {
@@ -73,13 +77,13 @@ func (a *MultistatusWriter) WriteResponse(path string, defaults []xml.Name, prop
 	a.write("</d:response>")
 }
 
-// PropStatus is what became of some properties.
+// PropStatus is the HTTP status of a group of properties.
 type PropStatus struct {
 	Code  int
 	Names []xml.Name
 }
 
-// WritePropStatuses tells what became of the properties that were to be changed at a path.
+// WritePropStatuses writes the results of a property update at a path.
 func (a *MultistatusWriter) WritePropStatuses(path string, all ...PropStatus) {
 	a.write("<d:response>", HrefElement(path))
 	for _, s := range all {
@@ -88,12 +92,12 @@ func (a *MultistatusWriter) WritePropStatuses(path string, all ...PropStatus) {
 	a.write("</d:response>")
 }
 
-// WriteStatus tells of a path that has no properties to tell.
+// WriteStatus writes a response that has only a status and no properties.
 func (a *MultistatusWriter) WriteStatus(path string, code int) {
 	a.write("<d:response>", HrefElement(path), statusXML(code), "</d:response>")
 }
 
-// End ends the document, behind XML that stands after the responses, if there is any.
+// End finishes the document. The optional trailerXML is written after the last response.
 func (a *MultistatusWriter) End(trailerXML ...string) {
 	a.write(trailerXML...)
 	a.write("</d:multistatus>\n")
@@ -124,16 +128,18 @@ func statusXML(code int) string {
 	return "<d:status>HTTP/1.1 " + strconv.Itoa(code) + " " + http.StatusText(code) + "</d:status>"
 }
 
-// StatusError is an error with the status that a protocol has for it.
+// StatusError is an error with the HTTP status that the protocol defines for it.
 type StatusError struct {
 	Status int
-	// Condition is XML that names what was not met, such as "<d:valid-sync-token/>"; it may be empty.
+	// Condition is XML that names the failed precondition, such as "<d:valid-sync-token/>". It may
+	// be empty.
 	Condition string
-	// Err is the cause for which package space has words; nil says that the program asked for the impossible.
+	// Err is the cause, for which package space has a user-facing message. Nil means that the
+	// client sent a request that cannot be fulfilled.
 	Err error
 }
 
-// Error names the status.
+// Error returns a message that contains the status and the condition.
 func (r *StatusError) Error() string {
 	return "refused with " + strconv.Itoa(r.Status) + " " + r.Condition
 }
@@ -141,7 +147,7 @@ func (r *StatusError) Error() string {
 // Unwrap returns the cause.
 func (r *StatusError) Unwrap() error { return r.Err }
 
-// WriteError answers with a sentence in the form in which apps show it to people.
+// WriteError writes an error response with a message, in the format that clients display to users.
 func WriteError(w http.ResponseWriter, code int, condition, message string) {
 	var b strings.Builder
 	b.WriteString(xmlDeclaration + "<d:error")
@@ -154,8 +160,9 @@ func WriteError(w http.ResponseWriter, code int, condition, message string) {
 	w.Write([]byte(b.String()))
 }
 
-// exceptionName returns the name by which apps tell refusals apart. They take Sabre's name
-// for 503 for a server in maintenance, and stop sending, too: so that one is our own.
+// exceptionName returns the exception name by which clients distinguish errors. Status 503 gets a
+// name of our own. Clients take the Sabre name for 503 to mean that the server is in maintenance
+// mode, and then stop uploading as well.
 func exceptionName(code int) string {
 	name := strings.ReplaceAll(http.StatusText(code), " ", "")
 	switch code {

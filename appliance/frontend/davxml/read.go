@@ -15,7 +15,8 @@ import (
 	"golang.org/x/net/html/charset"
 )
 
-// Limits of a request's document. A program may ask for all events of a calendar by their addresses.
+// Limits on the XML document of a request. They are generous because a client may request all
+// events of a calendar by their URLs.
 const (
 	maxBodyBytes      = 8 << 20
 	maxElements       = 100_000
@@ -24,7 +25,8 @@ const (
 	maxRequestedProps = 256
 )
 
-// Element is one of a request. All methods take a nil one for an empty one.
+// Element is an element of a request's XML document. All methods treat a nil Element as an empty
+// one.
 type Element struct {
 	Name     xml.Name
 	Attrs    []xml.Attr
@@ -32,10 +34,11 @@ type Element struct {
 	text     []byte
 }
 
-// ErrTooLarge is the cause of a Refusal for a document beyond the limits.
+// ErrTooLarge is the cause of the [StatusError] for a document that exceeds the limits.
 var ErrTooLarge = errors.New("davxml: document is too large")
 
-// ReadBody returns the document in the body of a request, nil when it has none. Its errors are a *Refusal.
+// ReadBody parses the XML body of a request and returns its root element, or nil if the body has
+// none. Its errors are of type [*StatusError].
 func ReadBody(r *http.Request) (*Element, error) {
 	b, err := budget.ReadText(r.Context(), r.Body, r.ContentLength, maxBodyBytes)
 	var root *Element
@@ -86,12 +89,12 @@ func parseDocument(b []byte) (*Element, error) {
 	return nil, ErrTooLarge
 }
 
-// Is reports whether the element has this name.
+// Is reports whether the element has the given namespace and local name.
 func (e *Element) Is(namespace, local string) bool {
 	return e != nil && e.Name == Name(namespace, local)
 }
 
-// FirstChild returns the first child, nil when there is none.
+// FirstChild returns the first child, or nil if there is none.
 func (e *Element) FirstChild() *Element {
 	if e == nil || len(e.Children) == 0 {
 		return nil
@@ -99,7 +102,7 @@ func (e *Element) FirstChild() *Element {
 	return e.Children[0]
 }
 
-// Child returns the first child of a name, nil when there is none.
+// Child returns the first child with the given name, or nil if there is none.
 func (e *Element) Child(namespace, local string) *Element {
 	if all := e.ChildrenNamed(namespace, local); len(all) > 0 {
 		return all[0]
@@ -107,7 +110,7 @@ func (e *Element) Child(namespace, local string) *Element {
 	return nil
 }
 
-// ChildrenNamed returns the children of a name.
+// ChildrenNamed returns all children with the given name.
 func (e *Element) ChildrenNamed(namespace, local string) (all []*Element) {
 	if e == nil {
 		return nil
@@ -120,7 +123,7 @@ func (e *Element) ChildrenNamed(namespace, local string) (all []*Element) {
 	return all
 }
 
-// Text returns the element's own text, without space around it.
+// Text returns the element's own text, without leading and trailing white space.
 func (e *Element) Text() string {
 	if e == nil {
 		return ""
@@ -128,7 +131,7 @@ func (e *Element) Text() string {
 	return strings.TrimSpace(string(e.text))
 }
 
-// Attr returns the value of an attribute, empty when there is none.
+// Attr returns the value of an attribute, or "" if there is none.
 func (e *Element) Attr(local string) string {
 	if e != nil {
 		for _, a := range e.Attrs {
@@ -140,15 +143,17 @@ func (e *Element) Attr(local string) string {
 	return ""
 }
 
-// PropRequest are the properties that a request wants.
+// PropRequest describes the properties that a request asks for.
 type PropRequest struct {
-	// Names are those that it names; none means the usual ones.
+	// Names lists the properties that the request names. An empty list means the default
+	// properties.
 	Names []xml.Name
-	// OnlyNames says that it wants no values.
+	// OnlyNames reports that the request wants only the property names and no values.
 	OnlyNames bool
 }
 
-// ParsePropRequest returns what the children of a propfind, a report or a select ask for.
+// ParsePropRequest returns the properties that the children of a propfind, report or select element
+// ask for.
 func ParsePropRequest(e *Element) (a PropRequest) {
 	a.OnlyNames = e.Child(NamespaceDAV, "propname") != nil
 	if prop := e.Child(NamespaceDAV, "prop"); prop != nil {
@@ -161,8 +166,9 @@ func ParsePropRequest(e *Element) (a PropRequest) {
 	return a
 }
 
-// isWritableName reports whether an element of an answer can have the name. Package xml reads more than that:
-// a colon too many, a digit behind the prefix, the namespaces that XML keeps for itself.
+// isWritableName reports whether n can be written as the name of an element in a response. Package
+// xml also accepts names that cannot: names with an extra colon, names with a digit after the
+// prefix, and names in the namespaces that XML reserves.
 func isWritableName(n xml.Name) bool {
 	first, _ := utf8.DecodeRuneInString(n.Local)
 	return (unicode.IsLetter(first) || first == '_') && !strings.Contains(n.Local, ":") &&

@@ -1,5 +1,5 @@
-// Package download sends the bytes of a file to whoever asked for them, in pieces that are large enough: with those of package http,
-// of 32 KiB, most of a download's processor time goes into system calls.
+// Package download sends file contents to HTTP clients in large writes. With the 32 KiB writes of
+// net/http, a download spends most of its CPU time in system calls.
 package download
 
 import (
@@ -8,24 +8,25 @@ import (
 	"time"
 )
 
-// maxWriteBytes is the most bytes of one write.
+// maxWriteBytes is the maximum number of bytes in one write.
 const maxWriteBytes = 256 << 10
 
-// ServeContent is http.ServeContent for an answer whose Content-Type is set.
+// ServeContent is like http.ServeContent, but uses large writes. The caller must have set the
+// Content-Type header.
 func ServeContent(w http.ResponseWriter, r *http.Request, modified time.Time, content io.ReadSeeker) {
 	http.ServeContent(largeBufferWriter{w}, r, "", modified, content)
 }
 
-// Copy is io.Copy of so many bytes at most.
+// Copy is like io.Copy, but uses large writes and copies at most size bytes.
 func Copy(w io.Writer, r io.Reader, size int64) (int64, error) {
 	buffer := make([]byte, max(1, min(size, maxWriteBytes)))
-	return io.CopyBuffer(struct{ io.Writer }{w}, io.LimitReader(r, size), buffer) // a ReadFrom of w would not use it
+	return io.CopyBuffer(struct{ io.Writer }{w}, io.LimitReader(r, size), buffer) // hide w's ReadFrom, which would ignore the buffer
 }
 
-// largeBufferWriter is an answer that takes large pieces.
+// largeBufferWriter is an http.ResponseWriter that copies from a reader in large writes.
 type largeBufferWriter struct{ http.ResponseWriter }
 
-// ReadFrom is called by io.CopyN.
+// ReadFrom implements io.ReaderFrom. http.ServeContent calls it through io.CopyN.
 func (w largeBufferWriter) ReadFrom(r io.Reader) (int64, error) {
 	if limited, ok := r.(*io.LimitedReader); ok {
 		return Copy(w.ResponseWriter, limited, limited.N)

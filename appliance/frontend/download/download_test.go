@@ -8,6 +8,7 @@ import (
 	"time"
 )
 
+// writeCountingRecorder is a response recorder that counts the calls to Write.
 type writeCountingRecorder struct {
 	*httptest.ResponseRecorder
 	writes int

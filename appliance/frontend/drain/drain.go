@@ -1,6 +1,8 @@
-// Package drain brings a refusal to a program that is still sending. A server that hangs up on
-// unread bytes resets the connection, and the program reports a broken pipe instead of the answer
-// (RFC 9112 §9.6). So the answer goes out whole and at once, and what still comes is thrown away.
+// Package drain delivers an error response to a client that is still sending its request body.
+//
+// A server that closes a connection with unread bytes resets it, and the client then reports a
+// broken pipe instead of the response (RFC 9112 §9.6). This package therefore sends the complete
+// response immediately, and then reads and discards the rest of the request body.
 package drain
 
 import (
@@ -13,16 +15,18 @@ import (
 )
 
 const (
-	// autoDiscardBytes is how many unread bytes package http throws away by itself.
+	// autoDiscardBytes is the number of unread body bytes that net/http discards by itself.
 	autoDiscardBytes = 256 << 10
-	// readIdleTimeout is how long the next bytes are waited for.
+	// readIdleTimeout is how long draining waits for the next bytes of the body.
 	readIdleTimeout = 5 * time.Second
-	// maxDrainTime is how long anybody is listened to. Only who is logged in hears that there is no
-	// room, and is listened to until the end: many programs read nothing before they have sent all.
+	// maxDrainTime limits the total time spent on draining a request. It does not apply to status
+	// 507 (Insufficient Storage), which only logged-in users receive. Their requests are drained to
+	// the end, because many clients read nothing until they have sent the whole body.
 	maxDrainTime = 30 * time.Second
 )
 
-// Handler returns next with refusals that arrive.
+// Handler wraps next so that its error responses reach clients that are still sending a request
+// body.
 func Handler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.ProtoMajor != 1 || r.ContentLength >= 0 && r.ContentLength < autoDiscardBytes {
@@ -39,13 +43,13 @@ func Handler(next http.Handler) http.Handler {
 	})
 }
 
-// trackedBody knows whether more of it may come.
+// trackedBody is a request body that records whether more bytes may follow.
 type trackedBody struct {
 	io.ReadCloser
 	finished atomic.Bool
 }
 
-// Read reads, and notes the end.
+// Read reads from the body and records when the body has ended or failed.
 func (b *trackedBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	if err != nil {
@@ -54,15 +58,17 @@ func (b *trackedBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// errorBufferingWriter holds an early refusal back until its length is known.
+// errorBufferingWriter buffers an error response that is written before the end of the request
+// body, so that the response can be sent with a Content-Length.
 type errorBufferingWriter struct {
 	http.ResponseWriter
 	requestBody *trackedBody
-	errorStatus int // its status; zero: nothing is held back
+	errorStatus int // status of the buffered response; zero if nothing is buffered
 	errorBody   bytes.Buffer
 }
 
-// WriteHeader begins the answer.
+// WriteHeader sends the status, unless it is an error status and the request body has not ended. In
+// that case it starts buffering the response.
 func (a *errorBufferingWriter) WriteHeader(status int) {
 	switch {
 	case a.errorStatus != 0:
@@ -73,7 +79,8 @@ func (a *errorBufferingWriter) WriteHeader(status int) {
 	}
 }
 
-// Write adds to it.
+// Write appends to the buffered error response, if there is one, and otherwise writes to the
+// client.
 func (a *errorBufferingWriter) Write(p []byte) (int, error) {
 	if a.errorStatus != 0 {
 		return a.errorBody.Write(p)
@@ -81,7 +88,7 @@ func (a *errorBufferingWriter) Write(p []byte) (int, error) {
 	return a.ResponseWriter.Write(p)
 }
 
-// FlushError sends what is not held back.
+// FlushError flushes the response, unless it is being buffered.
 func (a *errorBufferingWriter) FlushError() error {
 	if a.errorStatus != 0 {
 		return nil
@@ -89,13 +96,14 @@ func (a *errorBufferingWriter) FlushError() error {
 	return http.NewResponseController(a.ResponseWriter).Flush()
 }
 
-// Unwrap is for http.ResponseController.
+// Unwrap returns the underlying writer for http.ResponseController.
 func (a *errorBufferingWriter) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 
-// sendAndDrain sends the refusal, and listens until the other side stops.
+// sendAndDrain sends the buffered error response, and then discards the request body until the
+// client stops sending or a timeout expires.
 func (a *errorBufferingWriter) sendAndDrain() {
 	w, controller := a.ResponseWriter, http.NewResponseController(a.ResponseWriter)
-	_ = controller.EnableFullDuplex() // else the first read below fails
+	_ = controller.EnableFullDuplex() // otherwise the first read below fails
 	w.Header().Set("Content-Length", strconv.Itoa(a.errorBody.Len()))
 	w.Header().Set("Connection", "close")
 	w.WriteHeader(a.errorStatus)

@@ -14,14 +14,16 @@ import (
 	"redhen/appliance/frontend/nextcloud/mounts"
 )
 
-// initTree gives the request the person's files and albums. It is in their own space until it enters another.
+// initTree sets up the tree of the user's own files and albums. The request refers to the user's
+// own space until enterMount selects another.
 func (q *request) initTree() {
 	user := q.user
 	q.mount = mounts.Mount{Space: user.Space, Files: user.Files, ReadState: user.ReadState, Owner: user.Login, OwnerName: user.FullName}
 	q.tree = mounts.New(q.mount, user.Albums)
 }
 
-// resolveMount returns the space in which a path lies, and the clean path inside it.
+// resolveMount returns the mount that contains a path of the tree, and the cleaned path within that
+// mount.
 func (q *request) resolveMount(p string) (mounts.Mount, string, error) {
 	p, err := space.Clean(p)
 	if err != nil {
@@ -30,7 +32,8 @@ func (q *request) resolveMount(p string) (mounts.Mount, string, error) {
 	return q.tree.Resolve(q.r.Context(), p)
 }
 
-// enterMount makes it a request of the space in which a path lies, and returns the path inside it. It is called once.
+// enterMount makes the mount that contains a path the current mount of the request, and returns the
+// path within it. It must be called at most once per request.
 func (q *request) enterMount(p string) (inside string, _ error) {
 	in, inside, err := q.resolveMount(p)
 	if err != nil {
@@ -42,7 +45,8 @@ func (q *request) enterMount(p string) (inside string, _ error) {
 	return inside, nil
 }
 
-// parseDestination returns the path of the person's files that the header of that name has, and the root in front of it.
+// parseDestination parses the Destination header. It returns the URL prefix of the user's files and
+// the path below that prefix.
 func (q *request) parseDestination() (root, p string, _ error) {
 	to, err := url.Parse(q.r.Header.Get("Destination"))
 	if err != nil {
@@ -57,25 +61,29 @@ func (q *request) parseDestination() (root, p string, _ error) {
 	return root, p, nil
 }
 
+// favouritePropName returns the name of the oc:favorite property.
 func favouritePropName() xml.Name { return davxml.Name(davxml.NamespaceOwnCloud, "favorite") }
 
-// heartsTimeout is how long a list waits for the hearts of albums.
+// heartsTimeout limits how long a directory listing waits for the user's hearts in an album.
 const heartsTimeout = time.Second
 
-// markFavourites shows the person's hearts in the list of an album.
+// markFavourites marks the entries of an album listing as favourites if the user has given them a
+// heart.
 func (q *request) markFavourites(list []mounts.Entry) {
 	if q.mount.Hearts == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(q.r.Context(), heartsTimeout)
 	defer cancel()
-	hearts, _ := q.mount.Hearts.HeartedFiles(ctx) // the list matters more
+	hearts, _ := q.mount.Hearts.HeartedFiles(ctx) // on error, serve the listing anyway
 	for i, e := range list {
 		list[i].Info = mounts.WithFavourite(e.Info, hearts)
 	}
 }
 
-// handleFavouritePatch answers a PROPPATCH in an album that is about the star alone, and leaves all others as they are.
+// handleFavouritePatch handles a PROPPATCH in an album that changes only oc:favorite, by setting or
+// removing the user's heart. For any other PROPPATCH it reports false and leaves the request body
+// readable.
 func (q *request) handleFavouritePatch(p string) (handled bool, _ error) {
 	if q.mount.Hearts == nil {
 		return false, nil

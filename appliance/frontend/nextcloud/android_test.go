@@ -16,15 +16,17 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// The requests of this file, and what must be in the answers, were read in nextcloud/android-library at 5a9da0c5.
+// The requests in this file, and the required contents of the responses, were taken from the source
+// of nextcloud/android-library at 5a9da0c5.
 
-// androidProps are those that it asks of every file.
+// androidProps are the properties that the Android app requests for every file.
 const androidProps = `d:displayname d:getcontenttype d:resourcetype d:getcontentlength d:getlastmodified d:creationdate d:getetag
 	oc:permissions oc:fileid oc:id oc:size oc:favorite nc:is-encrypted nc:mount-type oc:owner-id oc:owner-display-name oc:comments-unread
 	nc:has-preview nc:note nc:sharees nc:rich-workspace nc:creation_time nc:upload_time nc:lock nc:lock-owner-type nc:lock-owner nc:lock-time
 	nc:system-tags nc:file-metadata-size nc:metadata-photos-size nc:metadata-files-live-photo nc:hidden nc:share-download-limits`
 
-// androidRows reads a list as the app does: it casts some values to a text and others to a number, and crashes where that fails.
+// androidRows parses a listing as the Android app does. The app casts some values to strings and
+// others to numbers, and crashes if a cast fails.
 func (a response) androidRows(t testing.TB) []propRow {
 	t.Helper()
 	rows := a.parseRows(t)
@@ -45,9 +47,10 @@ func (a response) androidRows(t testing.TB) []propRow {
 	return rows
 }
 
+// makeJPEG returns a JPEG image of the given size.
 func makeJPEG(width, height int) string {
 	var b bytes.Buffer
-	_ = jpeg.Encode(&b, image.NewGray(image.Rect(0, 0, width, height)), nil) // into memory
+	_ = jpeg.Encode(&b, image.NewGray(image.Rect(0, 0, width, height)), nil) // writing to memory never fails
 	return b.String()
 }
 
@@ -128,7 +131,8 @@ func TestAndroid_UploadsPhoto(t *testing.T) {
 	phone.expectStatus(404, "GET", "/index.php/core/preview?fileId="+file["oc:fileid"], "")
 }
 
-// It says no size, asks which parts are there, and goes on behind them: on Wi-Fi with larger ones.
+// The Android app sends no total size, asks which parts have arrived, and resumes after them. On
+// Wi-Fi it resumes with larger parts.
 func TestAndroid_ResumesVideoUpload(t *testing.T) {
 	phone := newTestEnv(t).newClient(androidAgent)
 	var video strings.Builder
@@ -141,7 +145,7 @@ func TestAndroid_ResumesVideoUpload(t *testing.T) {
 		phone.expectStatus(201, "MKCOL", folder, "", "Destination", to)
 		at, number := 0, 0
 		for _, r := range phone.expectStatus(207, "PROPFIND", folder, propfindBody("d:getcontenttype d:resourcetype d:getcontentlength"), "Depth", "1").androidRows(t)[1:] {
-			n, _ := strconv.Atoi(r["d:getcontentlength"]) // it was checked
+			n, _ := strconv.Atoi(r["d:getcontentlength"]) // androidRows has validated it
 			at, number = at+n, number+1
 		}
 		for ; at < video.Len(); at += size {
@@ -157,7 +161,7 @@ func TestAndroid_ResumesVideoUpload(t *testing.T) {
 		}
 	}
 	attempt(1_000_000, 1_900_000)
-	phone.expectStatus(400, "MOVE", folder+"/.file", "", "Destination", to) // not with half a part
+	phone.expectStatus(400, "MOVE", folder+"/.file", "", "Destination", to) // an incomplete part prevents the MOVE
 	attempt(250_000, 600_000)
 	attempt(1_000_000, video.Len())
 	phone.expectStatus(404, "HEAD", userFilesPath+"/Photos/film.mp4", "")
@@ -174,7 +178,8 @@ const mediaTypeCondition = `<d:or><d:like><d:prop><d:getcontenttype/></d:prop><d
 
 const orderNewestFirst = `<d:orderby><d:order><d:prop><d:getlastmodified/></d:prop><d:descending/></d:order></d:orderby>`
 
-// uploadSampleFiles have the times 1,700,000,000 and one second more each.
+// uploadSampleFiles uploads five files. The first has the Unix modification time 1,700,000,000, and
+// each further file is one second newer.
 func (a testClient) uploadSampleFiles() {
 	for i, name := range []string{"Photos/old.JPG", "Photos/2024/film.mov", "Photos/2024/notes.txt", "Photos/2024/K%C3%BCken.heic", "new.png"} {
 		a.expectStatus(201, "PUT", userFilesPath+"/"+name, "bytes", "X-OC-Mtime", strconv.Itoa(1_700_000_000+i), "X-NC-WebDAV-Auto-Mkcol", "1")
@@ -219,7 +224,7 @@ func TestAndroid_Trash(t *testing.T) {
 	list := func() map[string]propRow {
 		byLocation := map[string]propRow{}
 		asked := propfindBody("d:resourcetype d:getcontenttype d:getcontentlength oc:size oc:id nc:trashbin-filename nc:trashbin-original-location nc:trashbin-deletion-time")
-		for _, r := range phone.expectStatus(207, "PROPFIND", trash+"/", asked, "Depth", "1").androidRows(t)[1:] { // the first is the trash
+		for _, r := range phone.expectStatus(207, "PROPFIND", trash+"/", asked, "Depth", "1").androidRows(t)[1:] { // the first row is the trash folder
 			byLocation[r["nc:trashbin-original-location"]] = r
 		}
 		return byLocation

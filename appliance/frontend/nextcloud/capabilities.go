@@ -7,13 +7,16 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// advertisedVersion is the version of Nextcloud that the apps are told. They warn of a server that seems to be
-// two years old, and later refuse it: raise it once a year, after reading what they expect of that version.
+// advertisedVersion is the major version of Nextcloud that the server reports to apps. Apps warn
+// about a server version that appears to be two years old, and later refuse it. Raise the version
+// once a year, after reading what the apps expect of it.
 const advertisedVersion = 31
 
-// maxUploadPartBytes is the largest part that the desktop app is asked to send, in bytes.
+// maxUploadPartBytes is the size in bytes of the largest upload part that the desktop app is asked
+// to send.
 const maxUploadPartBytes = 32 << 20
 
+// serverStatus returns the body of /status.php.
 func serverStatus() jsonObject {
 	version := strconv.Itoa(advertisedVersion) + ".0.0"
 	return jsonObject{
@@ -22,14 +25,15 @@ func serverStatus() jsonObject {
 	}
 }
 
-// serveStatus is what every app asks first.
+// serveStatus serves /status.php, which is the first request of every app.
 func (q *request) serveStatus() error {
 	q.writeJSON(http.StatusOK, serverStatus())
 	return nil
 }
 
-// capabilities says what is here. Android reads none of it when a key is missing that it expects
-// beside another: pollinterval, resharing, bigfilechunking, slogan, and those of version.
+// capabilities returns the features that the server supports. The Android app ignores all
+// capabilities if a section lacks a key that the app expects in it. These keys are pollinterval,
+// resharing, bigfilechunking, slogan, and the keys of version.
 func capabilities(origin string, w *i18n.Translator) jsonObject {
 	status := serverStatus()
 	return jsonObject{
@@ -44,7 +48,8 @@ func capabilities(origin string, w *i18n.Translator) jsonObject {
 				"name": w.Translate("brand"), "slogan": w.Translate("foot.fresh"), "url": origin,
 				"color": "#b0432a", "color-text": "#ffffff", "color-element": "#b0432a", "background": "#b0432a", "background-plain": true,
 			},
-			// Without it the losing side of a conflict stays on one laptop, and burns with it.
+			// Without this setting, the losing side of a conflict exists only on one laptop and is
+			// lost with it.
 			"uploadConflictFiles": true,
 		},
 	}

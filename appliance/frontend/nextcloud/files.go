@@ -12,10 +12,11 @@ import (
 	"redhen/appliance/frontend/nextcloud/syncguard"
 )
 
-// serveFiles answers for the person's files. Lists are this door's own; the rest is WebDAV as at /dav/, with the apps' headers.
+// serveFiles serves the user's files. This package produces directory listings itself. All other
+// methods behave like WebDAV at /dav/, with the additional headers that the apps need.
 func (q *request) serveFiles() error {
 	root := legacyFilesRoot
-	if q.path == filesRoot { // the desktop app asks here how to log in
+	if q.path == filesRoot { // the desktop app requests this path to learn how to log in
 		root = filesRoot
 	} else if q.isBelow(filesRoot) {
 		var err error
@@ -29,7 +30,7 @@ func (q *request) serveFiles() error {
 		return err
 	}
 	if q.r.Method == "COPY" || q.r.Method == "MOVE" {
-		if _, to, err := q.parseDestination(); err == nil { // else package dav says what is wrong
+		if _, to, err := q.parseDestination(); err == nil { // otherwise package dav reports the error
 			p = to
 		}
 	}
@@ -62,7 +63,8 @@ func (q *request) serveFiles() error {
 	return q.dav.ServeMount(q.w, q.r, m)
 }
 
-// davMount is the person's files below root, and below the other paths that they have.
+// davMount returns the WebDAV mount that serves the user's files below root and below their other
+// URL prefixes.
 func (q *request) davMount(root string) *dav.Mount {
 	find := func(p string) (*space.FS, string, error) {
 		in, _, err := q.resolveMount(p)
@@ -71,7 +73,9 @@ func (q *request) davMount(root string) *dav.Mount {
 	return &dav.Mount{RootPaths: []string{root, filesRoot + "/" + q.user.urlLogin(), legacyFilesRoot}, Account: q.user.ID, FindSpace: find, OnWrite: q.afterWrite}
 }
 
-// serveFolderHeaders sets the headers by which apps know a file. It answers for a folder: they ask so whether it is there.
+// serveFolderHeaders answers a GET or HEAD request for a folder with the headers that identify it.
+// Apps send such requests to check whether a folder exists. For a file it reports false and sends
+// nothing.
 func (q *request) serveFolderHeaders(p string) (handled bool, _ error) {
 	list, err := q.listEntries(p, mounts.ListOptions{})
 	if err != nil {
@@ -85,6 +89,7 @@ func (q *request) serveFolderHeaders(p string) (handled bool, _ error) {
 	return info.IsDir, nil
 }
 
+// setIdentityHeaders sets the file ID and ETag headers by which apps identify a file or folder.
 func (q *request) setIdentityHeaders(info space.Info) {
 	header := q.w.Header()
 	header.Set("OC-FileId", q.mount.LongFileID(info.NodeID))
@@ -94,14 +99,15 @@ func (q *request) setIdentityHeaders(info space.Info) {
 	}
 }
 
-// autoCreateParents makes those above a file, where a phone asks for it: its photos go into folders by month.
+// autoCreateParents creates the missing parent folders of a file if the request asks for it. Phones
+// do so because they upload photos into one folder per month.
 func (q *request) autoCreateParents(p string) error {
 	if q.r.Header.Get("X-NC-WebDAV-Auto-Mkcol") != "1" {
 		return nil
 	}
 	dir, _ := space.Split(p)
 	if _, err := q.mount.Files.Stat(q.r.Context(), dir); !errors.Is(err, space.ErrNotFound) {
-		return nil // the write says what is wrong
+		return nil // the write itself reports any error
 	}
 	at := ""
 	for name := range strings.SplitSeq(dir[1:], "/") {
@@ -113,14 +119,17 @@ func (q *request) autoCreateParents(p string) error {
 	return nil
 }
 
-// afterWrite tells the app what stands at a path after its write; the desktop fails without it.
+// afterWrite sets the headers that describe what is at a path after the app's write. The desktop
+// app fails without them.
 func (q *request) afterWrite(p string, a space.WriteResult) error {
 	if q.r.Method == http.MethodDelete {
 		return nil
 	}
 	info := a.Info
 	if a.IsConflictCopy || info.IsDir {
-		// Of a file that went beside its rival the app gets the rival's id and its own ETag: so it fetches the rival.
+		// If the file was stored as a conflict copy, the app receives the ID of the conflicting
+		// file together with the ETag of its own file. This makes the app download the conflicting
+		// file.
 		if existing, err := q.mount.Files.Stat(q.r.Context(), p); err == nil {
 			info.NodeID, info.Digest = existing.NodeID, existing.Digest
 		}
@@ -138,7 +147,8 @@ func (q *request) afterWrite(p string, a space.WriteResult) error {
 	return q.guard.AcknowledgeWrite(a.Copies)
 }
 
-// recordAppUpload has the space say that an app sends files. A box looks once for each person.
+// recordAppUpload sets [space.AppUploadedProp] on the user's space to record that an app uploads
+// files to it. A box checks the property once per user.
 func (q *request) recordAppUpload() {
 	if !q.isPhoneApp() && !syncguard.IsDesktopApp(q.r) {
 		return
@@ -150,12 +160,12 @@ func (q *request) recordAppUpload() {
 	if err == nil && root.Props[space.AppUploadedProp] == nil {
 		_, err = q.user.Files.SetProps(q.r.Context(), "/", map[string][]byte{space.AppUploadedProp: []byte("1")}, space.WriteOptions{})
 	}
-	if err != nil { // with the next file
+	if err != nil { // retry with the next file
 		q.appMarkedAccounts.Delete(q.user.ID)
 	}
 }
 
-// parseDepth returns whether a PROPFIND wants what is in a folder, too.
+// parseDepth reports whether the Depth header of a PROPFIND asks for the children of a folder.
 func (q *request) parseDepth() (withChildren bool, _ error) {
 	switch q.r.Header.Get("Depth") {
 	case "0":
@@ -166,7 +176,8 @@ func (q *request) parseDepth() (withChildren bool, _ error) {
 	return false, &davxml.StatusError{Status: http.StatusForbidden, Condition: "<d:propfind-finite-depth/>"}
 }
 
-// parsePropfind reads what a PROPFIND wants.
+// parsePropfind returns the properties that a PROPFIND requests, and whether it asks for the
+// children of a folder.
 func (q *request) parsePropfind() (asked davxml.PropRequest, withChildren bool, err error) {
 	body, err := davxml.ReadBody(q.r)
 	if err == nil {

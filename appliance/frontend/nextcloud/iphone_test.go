@@ -8,9 +8,11 @@ import (
 	"redhen/appliance/health/status"
 )
 
-// The requests of this file, and what must be in the answers, were read in nextcloud/NextcloudKit at 6d21f12.
+// The requests in this file, and the required contents of the responses, were taken from the source
+// of nextcloud/NextcloudKit at 6d21f12.
 
-// iPhonePropfindBody names most properties by a namespace of their own, and some that redhen has no prefix for.
+// iPhonePropfindBody is the PROPFIND body of the iPhone app. Most of its properties declare their
+// own namespace, and redhen has no prefix for some of these namespaces.
 const iPhonePropfindBody = `<?xml version="1.0" encoding="UTF-8"?>
 <d:propfind xmlns:d="DAV:" xmlns:oc="http://owncloud.org/ns" xmlns:nc="http://nextcloud.org/ns"><d:prop>
 <d:displayname /><nc:share-download-limits /><d:getlastmodified /><d:getetag /><d:getcontenttype /><d:resourcetype /><d:quota-available-bytes /><d:getcontentlength />
@@ -30,7 +32,7 @@ func TestIPhone_LoginAndLogout(t *testing.T) {
 	if !strings.Contains(got.Body.String(), "<ocs><data><apppassword>"+testAppPassword+"</apppassword></data>") {
 		t.Errorf("it reads XML: %s", got.Body)
 	}
-	phone.expectStatus(403, "GET", "/ocs/v2.php/core/getapppassword", "") // a stolen phone makes itself no second password
+	phone.expectStatus(403, "GET", "/ocs/v2.php/core/getapppassword", "") // a stolen phone cannot create a second app password
 	phone.withPassword(password).expectStatus(403, "GET", "/ocs/v2.php/core/getapppassword", "", "Sec-Fetch-Site", "cross-site")
 
 	user := phone.expectStatus(200, "GET", "/ocs/v2.php/cloud/users/mia", "", "Accept", "application/json")

@@ -15,7 +15,7 @@ import (
 	"redhen/appliance/frontend/nextcloud/syncguard"
 )
 
-// servePropfind answers a PROPFIND.
+// servePropfind serves a PROPFIND request for the user's files.
 func (q *request) servePropfind(root, p string) error {
 	asked, withChildren, err := q.parsePropfind()
 	if err != nil {
@@ -37,12 +37,15 @@ func (q *request) servePropfind(root, p string) error {
 	return q.writeMultistatus(root, asked, list)
 }
 
-// isAlbumParent reports whether a path of the request's space is the folder in which the albums stand. For rclone they do not:
-// it is told to make a folder equal to another, and would empty them for everybody. By their names it reaches them.
+// isAlbumParent reports whether a path of the current mount is the root folder, in which the albums
+// are listed. It is always false for rclone, which makes one folder equal to another and would
+// empty the albums for all their members. rclone can still access an album by its name.
 func (q *request) isAlbumParent(p string) bool {
 	return p == "/" && !q.mount.IsAlbum() && !strings.HasPrefix(q.r.UserAgent(), "rclone/")
 }
 
+// listEntries returns the entry at a path of the current mount, followed by its children if the
+// options ask for them.
 func (q *request) listEntries(p string, opts mounts.ListOptions) ([]mounts.Entry, error) {
 	if q.isAlbumParent(p) {
 		return q.tree.ListRoot(q.r.Context(), opts, q.cfg.Now())
@@ -54,7 +57,7 @@ func wantsSizes(asked davxml.PropRequest) bool {
 	return slices.Contains(asked.Names, davxml.Name(davxml.NamespaceOwnCloud, "size"))
 }
 
-// listingKind says what the app does with a list.
+// listingKind returns how the app will use the requested listing.
 func (q *request) listingKind(asked davxml.PropRequest, withChildren bool) syncguard.ListingKind {
 	switch {
 	case !syncguard.IsDesktopApp(q.r):
@@ -67,10 +70,10 @@ func (q *request) listingKind(asked davxml.PropRequest, withChildren bool) syncg
 	return syncguard.RegularListing
 }
 
-// usageTimeout bounds the counting of the room for one list.
+// usageTimeout limits how long one listing waits for the used and free space to be computed.
 const usageTimeout = 3 * time.Second
 
-// writeMultistatus answers with the properties of files.
+// writeMultistatus writes a multistatus response with the requested properties of the entries.
 func (q *request) writeMultistatus(root string, asked davxml.PropRequest, list []mounts.Entry) error {
 	ctx, cancel := context.WithTimeout(q.r.Context(), usageTimeout)
 	defer cancel()
@@ -84,7 +87,7 @@ func (q *request) writeMultistatus(root string, asked davxml.PropRequest, list [
 	return nil
 }
 
-// entryHref ends the path of a folder with one slash.
+// entryHref returns p as an href. The href of a folder ends with exactly one slash.
 func entryHref(p string, dir bool) string {
 	if dir {
 		return strings.TrimSuffix(p, "/") + "/"

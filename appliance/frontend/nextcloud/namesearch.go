@@ -10,15 +10,15 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// searchProviders says what the search field of the phones can find.
+// searchProviders lists what the search field of the phone apps can search.
 func (q *request) searchProviders() (any, error) {
 	return []any{jsonObject{"id": "files", "name": q.translator().Translate("nav.files"), "order": 0}}, nil
 }
 
-// maxNameSearchResults is how many files that field shows.
+// maxNameSearchResults is the maximum number of files that the search field shows.
 const maxNameSearchResults = 100
 
-// searchByName answers it.
+// searchByName serves the search field of the phone apps by searching for file names.
 func (q *request) searchByName() (any, error) {
 	term := q.r.URL.Query().Get("term")
 	found, err := q.queryMounts(true, func(ctx context.Context, m mounts.Mount) ([]space.Info, error) {

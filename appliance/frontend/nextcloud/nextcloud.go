@@ -1,8 +1,11 @@
-// Package nextcloud is the door for the apps that people have already: those of Nextcloud and ownCloud, and the
-// calendars and address books of phones and computers. It answers what they ask for, and becomes no Nextcloud:
-// all else is refused in a form that they survive. It only translates to package space.
+// Package nextcloud is the HTTP frontend for clients that users already have: the Nextcloud and
+// ownCloud apps, and the calendars and address books of phones and computers.
 //
-// DESIGN.md has the addresses, and the table of programs and what was tried with each.
+// The package implements only what these clients request, not all of Nextcloud. It rejects all
+// other requests in a form that the clients tolerate. It merely translates requests into calls to
+// package space. A space is a replicated file tree, such as the files of one user or of an album.
+//
+// DESIGN.md lists the URLs, the clients, and what was tested with each client.
 package nextcloud
 
 import (
@@ -31,25 +34,29 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// User is whose request it is.
+// User is the authenticated user of a request.
 type User struct {
 	ID              ident.AccountID
 	Login, FullName string
-	// FormerLogin is the login name of before their circle joined another, if the app still knows them by that.
+	// FormerLogin is the login name that the user had before their circle merged into another. It
+	// is set only if the app still uses that name.
 	FormerLogin string
-	// Space is their own, Files their view of it, and Marks how much of it this box knows.
+	// Space is the ID of the user's own space. Files is the user's view of that space, and
+	// ReadState reports how up to date this box is with it.
 	Space     ident.ShardID
 	Files     *space.FS
 	ReadState syncguard.ReadState
-	// Albums stand in their top folder; nil means none.
+	// Albums are the albums that appear in the user's root folder. Nil means none.
 	Albums mounts.AlbumSource
-	// LossHistory changes whenever their space or one of the albums may have lost writes, as in a takeover
-	// or a restore. Nil, or an empty text, means that this has never happened.
+	// LossHistory returns a string that changes whenever the user's space or one of their albums
+	// may have lost writes, as in a takeover or a restore. A nil function or an empty string means
+	// that this has never happened.
 	LossHistory func() string
 }
 
-// dataFingerprint adds the history to the fingerprint of a visit. A desktop app that was restarted has
-// no cookie that tells what it has seen, and would delete its own copies of what was lost.
+// dataFingerprint appends the user's loss history to the data fingerprint that package syncguard
+// computed. A restarted desktop app has no cookies that record what it has seen, so it would
+// otherwise delete its local copies of the lost files.
 func (p User) dataFingerprint(base string) string {
 	// mutant: the fingerprint ignores lost history
 	if p.LossHistory == nil {
@@ -58,48 +65,51 @@ func (p User) dataFingerprint(base string) string {
 	return base + p.LossHistory()
 }
 
-// urlLogin is the name by which the app knows the person.
+// urlLogin returns the login name that the app uses for the user in URL paths.
 func (p User) urlLogin() string { return cmp.Or(p.FormerLogin, p.Login) }
 
-// Authenticator says who asks.
+// Authenticator authenticates the users of apps.
 type Authenticator interface {
-	// Authenticate returns whose password it is, with the errors of account.Authenticator.CheckPassword.
+	// Authenticate returns the user with the given login name and password. Its errors are those of
+	// [account.Authenticator.CheckPassword].
 	Authenticate(ctx context.Context, name, password string) (User, error)
 }
 
-// AppPasswordStore are the passwords of apps; *circle.Circle has them.
+// AppPasswordStore creates and revokes app passwords. [circle.Circle] implements it.
 type AppPasswordStore interface {
 	IssueAppPasswordForClient(ctx context.Context, login, userAgent string) (password string, err error)
 	RevokeAppPasswordBySecret(ctx context.Context, login, password string) error
 }
 
-// Config is what the door stands on. All but the last group is needed.
+// Config holds the dependencies of a Frontend. All fields are required, except for the last group.
 type Config struct {
 	Authenticator Authenticator
 	AppPasswords  AppPasswordStore
 	Uploads       *upload.Manager
 	Thumbnails    *thumbnail.Generator
 	Organizer     *organizer.Organizer
-	// Notices returns what a person must know, in the language of the request's context.
+	// Notices returns the notices that a user must see, in the language of the request's context.
 	Notices func(r *http.Request, user ident.AccountID, login string) ([]status.Notification, error)
-	// Purge removes a removed thing for good, or all of them for catalog.Root.
+	// Purge permanently deletes an item from the trash. If node is [catalog.Root], it empties the
+	// trash.
 	Purge func(ctx context.Context, user User, node catalog.NodeID) error
 
-	LanguagePrefs *langpref.Store  // nil leaves the language to the apps
-	Now           func() time.Time // nil: time.Now
-	Logger        *slog.Logger     // hears of faults of this box; nil: none
+	LanguagePrefs *langpref.Store  // nil means the language that the app requests
+	Now           func() time.Time // nil means time.Now
+	Logger        *slog.Logger     // logs internal errors; nil disables logging
 }
 
-// Frontend is the door. It is safe for concurrent use.
+// Frontend serves the Nextcloud, NamespaceCalDAV and NamespaceCardDAV requests of apps. It is safe for concurrent
+// use.
 type Frontend struct {
 	cfg               Config
 	dav               *dav.Handler
 	caldav            *caldav.Handler
 	chunkedUploads    *chunked.Registry
-	appMarkedAccounts sync.Map // the accounts whose spaces have space.AppUploadedProp
+	appMarkedAccounts sync.Map // set of accounts whose spaces have [space.AppUploadedProp]
 }
 
-// New returns the door.
+// New returns a Frontend with the given configuration.
 func New(cfg Config) *Frontend {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
@@ -110,7 +120,8 @@ func New(cfg Config) *Frontend {
 	return &Frontend{cfg: cfg, dav: dav.NewHandler(dav.Config{LanguagePrefs: cfg.LanguagePrefs, Logger: cfg.Logger}), caldav: caldav.NewHandler(cfg.Organizer), chunkedUploads: chunked.New(cfg.Uploads)}
 }
 
-// Middleware returns a handler that answers the apps, and leaves all other requests to next.
+// Middleware returns a handler that serves the requests of apps and passes all other requests to
+// next.
 func (d *Frontend) Middleware(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		q := &request{Frontend: d, w: w, r: r, path: path.Clean("/" + r.URL.Path)}
@@ -119,7 +130,7 @@ func (d *Frontend) Middleware(next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
-		if strings.Contains(r.URL.Path, "//") { // apps put addresses together as they were typed
+		if strings.Contains(r.URL.Path, "//") { // apps concatenate URLs as the user typed them
 			r.URL.Path, r.URL.RawPath = entryHref(q.path, strings.HasSuffix(r.URL.Path, "/")), ""
 		}
 		w.Header().Set("X-Content-Type-Options", "nosniff")
@@ -130,7 +141,7 @@ func (d *Frontend) Middleware(next http.Handler) http.Handler {
 	})
 }
 
-// route returns what answers the request, nil when it is not for this door.
+// route returns the handler for the request, or nil if the request is not for this frontend.
 func (q *request) route() func() error {
 	switch {
 	case q.path == "/status.php":
@@ -141,24 +152,24 @@ func (q *request) route() func() error {
 		return q.serveDAV
 	case q.isBelow("/ocs"):
 		return q.serveOCS
-	case q.isBelow("/index.php") && !q.isBelow("/index.php/login/v2"): // those are pages
+	case q.isBelow("/index.php") && !q.isBelow("/index.php/login/v2"): // the web frontend serves the login flow
 		return q.serveIndexPHP
 	}
 	return nil
 }
 
-// errNotSupported is for what redhen does not have.
+// errNotSupported is returned for Nextcloud endpoints and resources that redhen does not have.
 var errNotSupported = errors.New("cloud: not here")
 
-// serveIndexPHP answers below /index.php.
+// serveIndexPHP serves the paths below /index.php.
 func (q *request) serveIndexPHP() error {
 	switch rest := strings.TrimPrefix(q.path, "/index.php"); {
-	case rest == "/204": // without it Android believes to be behind a hotel's log-in page, and sends nothing
+	case rest == "/204": // without this, Android assumes a captive portal and uploads nothing
 		q.w.WriteHeader(http.StatusNoContent)
 		return nil
 	case rest == "":
 		return q.redirectHandler("/", http.StatusFound)()
-	case space.IsWithin(rest, "/settings"): // ownCloud sends people there for a password
+	case space.IsWithin(rest, "/settings"): // ownCloud sends users there to create a password
 		return q.redirectHandler("/me", http.StatusFound)()
 	case rest == "/core/preview", rest == "/core/preview.png", space.IsWithin(rest, thumbnailPath):
 		return q.withAuth(q.serveThumbnail)
@@ -166,6 +177,7 @@ func (q *request) serveIndexPHP() error {
 	return errNotSupported
 }
 
+// redirectHandler returns a handler that redirects to the given URL.
 func (q *request) redirectHandler(to string, status int) func() error {
 	return func() error {
 		http.Redirect(q.w, q.r, to, status)

@@ -51,7 +51,7 @@ func TestCalDAV_DiscoveryFromHostName(t *testing.T) {
 	}
 }
 
-// At 401 an app forgets its password.
+// Only a wrong password may yield 401, because that status makes an app forget its password.
 func TestAuth_OnlyWrongPasswordIs401(t *testing.T) {
 	w := newTestEnv(t)
 	desktop := w.newClient(desktopAgent)
@@ -99,7 +99,7 @@ func TestFiles_LegacyAndCurrentRootsShareOneTree(t *testing.T) {
 	desktop.expectStatus(403, "PROPFIND", userFilesPath, "", "Depth", "infinity")
 }
 
-// The desktop's condition is about where the file goes.
+// The If header of the desktop app's final MOVE refers to the destination file.
 func TestChunkedUpload_ChecksDestinationPreconditions(t *testing.T) {
 	desktop := newTestEnv(t).newClient(desktopAgent)
 	old := desktop.expectStatus(201, "PUT", userFilesPath+"/%C3%A4", "first").Header().Get("ETag")
@@ -113,7 +113,8 @@ func TestChunkedUpload_ChecksDestinationPreconditions(t *testing.T) {
 	desktop.assertFileContent("/%C3%A4", "third")
 }
 
-// conflictingWriter writes a file while the first bytes of another upload are read.
+// conflictingWriter is a reader that performs a conflicting write when the first bytes of another
+// upload are read.
 type conflictingWriter struct{ write func() }
 
 func (r conflictingWriter) Read([]byte) (int, error) {
@@ -175,7 +176,7 @@ func TestPartitionedBox_ServesListingsOnlyToPhones(t *testing.T) {
 	w.newClient(androidAgent).expectStatus(201, "PUT", userFilesPath+"/phone.jpg", "a")
 	w.newClient("rclone/v1.60").expectStatus(201, "PUT", userFilesPath+"/rclone.jpg", "a")
 	laptop := w.newClient(desktopAgent)
-	laptop.expectStatus(503, "PUT", userFilesPath+"/laptop.jpg", "a") // it would count on it
+	laptop.expectStatus(503, "PUT", userFilesPath+"/laptop.jpg", "a") // the app would rely on this single copy
 	laptop.assertFileContent("/laptop.jpg", "a")
 }
 
@@ -208,7 +209,8 @@ func FuzzNoRequestIsAFaultOfTheBox(f *testing.F) {
 	})
 }
 
-// BenchmarkList is a folder of 1,000 photos as Android asks for it; the floor is the reading of their names.
+// BenchmarkList lists a folder of 1,000 photos as the Android app does. The "floor" case is the
+// baseline of only reading their names.
 func BenchmarkList(b *testing.B) {
 	phone := newTestEnv(b).newClient(androidAgent)
 	for i := range 1000 {

@@ -16,25 +16,28 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// notificationsPath is the list that the apps show when they ask for it; redhen sends no push.
+// notificationsPath is the OCS path from which apps fetch their notifications. redhen sends no push
+// notifications.
 const notificationsPath = "/apps/notifications/api/v2/notifications"
 
-// What somebody has wiped away stays away at all houses and in all their apps, for a week: then it is told again, if it still holds.
+// A dismissed notice stays hidden for a week, at all houses and in all of the user's apps. After
+// that it is shown again if it still applies.
 const (
-	dismissedProp   = "redhen:dismissed" // of the top folder: "ID SECOND" in lines
+	dismissedProp   = "redhen:dismissed" // property of the root folder; lines of "ID UNIXTIME"
 	dismissDuration = 7 * 24 * time.Hour
 )
 
-// noticeID is positive, and fits Java's int.
+// noticeID returns the notification ID of a notice. The ID is positive and fits in a Java int.
 func noticeID(n status.Notification) int64 { return int64(crc32.ChecksumIEEE([]byte(n.Key))>>2) + 1 }
 
-// activeNotices returns what the person must know and has not wiped away, and when they wiped the others.
+// activeNotices returns the notices that the user must see and has not dismissed. It also returns
+// the Unix times at which the other notices were dismissed, by ID.
 func (q *request) activeNotices() ([]status.Notification, map[int64]int64, error) {
 	all, err := q.cfg.Notices(q.r.WithContext(i18n.NewContext(q.r.Context(), q.translator())), q.user.ID, q.user.Login)
 	if err != nil || len(all) == 0 {
 		return nil, nil, err
 	}
-	root, _ := q.user.Files.Stat(q.r.Context(), "/") // where the files cannot be read, notices matter most
+	root, _ := q.user.Files.Stat(q.r.Context(), "/") // notices matter most when the files are unreadable
 	dismissed := map[int64]int64{}
 	for line := range strings.Lines(string(root.Props[dismissedProp])) {
 		var id, dismissedAt int64
@@ -45,6 +48,7 @@ func (q *request) activeNotices() ([]status.Notification, map[int64]int64, error
 	return slices.DeleteFunc(all, func(n status.Notification) bool { return dismissed[noticeID(n)] != 0 }), dismissed, nil
 }
 
+// listNotifications returns the user's active notices as Nextcloud notifications.
 func (q *request) listNotifications() (any, error) {
 	notices, _, err := q.activeNotices()
 	list := []any{}
@@ -60,7 +64,8 @@ func (q *request) listNotifications() (any, error) {
 	return list, err
 }
 
-// dismissNotifications wipes one notice away, or all.
+// dismissNotifications dismisses the notice whose ID ends the path, or all notices if the path has
+// no ID.
 func (q *request) dismissNotifications() (any, error) {
 	notices, dismissed, err := q.activeNotices()
 	id, parseErr := strconv.ParseInt(path.Base(q.path), 10, 64)

@@ -14,10 +14,12 @@ import (
 	"redhen/appliance/frontend/davxml"
 )
 
-// jsonObject is one of JSON. Its values are objects, []any, and what fmt prints alike in JSON and XML.
+// jsonObject is a JSON object. Its values are objects, []any, or scalars that fmt prints in a form
+// that suits both JSON and XML.
 type jsonObject = map[string]any
 
-// serveOCS answers the apps' own API, of which both versions have the same addresses.
+// serveOCS serves the OCS (Open Collaboration Services) API of the apps. Both versions of the API
+// have the same paths.
 func (q *request) serveOCS() error {
 	version, rest, _ := strings.Cut(strings.TrimPrefix(q.path, "/ocs/"), "/")
 	if version != "v1.php" && version != "v2.php" {
@@ -54,7 +56,7 @@ func (q *request) serveOCS() error {
 	})
 }
 
-// writeOCS answers in the envelope of that API: as JSON where that is asked for, else as XML.
+// writeOCS writes data in an OCS envelope, as JSON if the request asks for it and otherwise as XML.
 func (q *request) writeOCS(code int, message string, data any) {
 	meta := jsonObject{"status": "ok", "statuscode": code, "message": message}
 	switch {
@@ -94,12 +96,13 @@ func writeXML(b *bytes.Buffer, name string, value any) {
 func (q *request) writeJSON(code int, o jsonObject) {
 	b, err := json.Marshal(o)
 	if err != nil {
-		panic(err) // the values are ours
+		panic(err) // this package builds all the values
 	}
 	q.writeWithETag(code, "application/json; charset=utf-8", b)
 }
 
-// writeWithETag saves an app the body that it has already: they ask the same every minute.
+// writeWithETag writes a response body with an ETag, or 304 if the app already has that body. Apps
+// repeat the same requests every minute.
 func (q *request) writeWithETag(code int, contentType string, body []byte) {
 	header := q.w.Header()
 	header.Set("Content-Type", contentType)
@@ -111,5 +114,5 @@ func (q *request) writeWithETag(code int, contentType string, body []byte) {
 		}
 	}
 	q.w.WriteHeader(code)
-	q.w.Write(body) // the app may have left
+	q.w.Write(body) // the app may have disconnected
 }

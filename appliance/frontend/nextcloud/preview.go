@@ -13,10 +13,11 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// thumbnailPath is where Android asks: …/WIDTH/HEIGHT/PATH.
+// thumbnailPath is the path at which the Android app requests thumbnails, as …/WIDTH/HEIGHT/PATH.
 const thumbnailPath = "/apps/files/api/v1/thumbnail"
 
-// serveThumbnail answers with a small picture of a file; 404 has the app draw its own icon.
+// serveThumbnail serves the thumbnail of a file. If there is none, the response is 404 and the app
+// draws its own icon.
 func (q *request) serveThumbnail() error {
 	files, p, size, err := q.parseThumbnailRequest()
 	if err != nil {
@@ -45,6 +46,7 @@ func (q *request) serveThumbnail() error {
 	return nil
 }
 
+// parseThumbnailRequest returns the file system, path and size of the requested thumbnail.
 func (q *request) parseThumbnailRequest() (_ *space.FS, p string, size thumbnail.Size, err error) {
 	if rest, ok := strings.CutPrefix(q.path, "/index.php"+thumbnailPath+"/"); ok {
 		width, rest, _ := strings.Cut(rest, "/")
@@ -63,8 +65,8 @@ func (q *request) parseThumbnailRequest() (_ *space.FS, p string, size thumbnail
 	return files, info.Path, size, err
 }
 
-// parseDimension reads a side of a picture.
+// parseDimension parses the width or height of a thumbnail. The default is 256 pixels.
 func parseDimension(s string) int {
-	n, _ := strconv.Atoi(s) // zero when it is none
+	n, _ := strconv.Atoi(s) // zero if s is not a number
 	return cmp.Or(max(n, 0), 256)
 }

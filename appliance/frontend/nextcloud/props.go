@@ -16,13 +16,14 @@ import (
 	"redhen/appliance/frontend/nextcloud/syncguard"
 )
 
-// propResolver is what the properties of one answer tell beyond each file itself.
+// propResolver computes the WebDAV properties of the entries in one response. It holds the data
+// that is not part of the entries themselves.
 type propResolver struct {
 	*request
 	usage func() (space.Usage, error)
 }
 
-// defaultProps are told to whoever names none.
+// defaultProps returns the properties that are reported if a request names none.
 func defaultProps() (names []xml.Name) {
 	for _, local := range strings.Fields("resourcetype displayname getetag getlastmodified getcontentlength getcontenttype quota-used-bytes quota-available-bytes") {
 		names = append(names, davxml.Name(davxml.NamespaceDAV, local))
@@ -33,7 +34,8 @@ func defaultProps() (names []xml.Name) {
 	return names
 }
 
-// propValue returns a property of a file. No number is ever empty: Android would crash.
+// propValue returns the value of a property of an entry. A numeric property is never empty, because
+// the Android app would crash.
 func (l propResolver) propValue(i mounts.Entry, n xml.Name) (value string, ok bool) {
 	switch n.Space {
 	case davxml.NamespaceDAV:
@@ -43,9 +45,9 @@ func (l propResolver) propValue(i mounts.Entry, n xml.Name) (value string, ok bo
 	case davxml.NamespaceNextcloud:
 		value, ok = nextcloudProp(i, n.Local)
 	}
-	if !ok { // such as which film belongs to a live photo
+	if !ok { // a stored property, such as the video of a live photo
 		value, ok = dav.DeadPropValue(i.Info, n)
-		ok = ok && value != "" && !strings.Contains(value, "<") // elements would bring prefixes of their own
+		ok = ok && value != "" && !strings.Contains(value, "<") // child elements would bring their own namespace prefixes
 	}
 	return value, ok
 }
@@ -78,6 +80,7 @@ func (l propResolver) davProp(i mounts.Entry, name string) (string, bool) {
 	return "", false
 }
 
+// quotaProp returns the used or the available bytes of a folder.
 func (l propResolver) quotaProp(i mounts.Entry, used bool) (string, bool) {
 	if !i.IsDir {
 		return "", false
@@ -120,8 +123,9 @@ func (l propResolver) ownCloudProp(i mounts.Entry, name string) (string, bool) {
 	return "", false
 }
 
-// permissions let ownCloud's desktop app delete nothing in an album: when the album's folder is deleted on a laptop, it
-// fetches the folder again, and deletes all files in it that it may.
+// permissions returns the oc:permissions of an entry. The ownCloud desktop app may delete nothing
+// in an album. When the album's folder is deleted on a laptop, that app downloads the folder again
+// and then deletes every file in it that it is permitted to delete.
 func (l propResolver) permissions(i mounts.Entry) string {
 	letters := i.Permissions(l.user.Login)
 	if i.Mount.IsAlbum() && syncguard.IsDesktopApp(l.r) && !strings.Contains(strings.ToLower(l.r.UserAgent()), "nextcloud") {

@@ -12,16 +12,16 @@ import (
 	"redhen/appliance/frontend/nextcloud/syncguard"
 )
 
-// The folders below /remote.php.
+// The URL prefixes below /remote.php.
 const (
 	davRoot         = "/remote.php/dav"
 	filesRoot       = davRoot + "/files"
 	uploadsRoot     = davRoot + "/uploads"
 	trashRoot       = davRoot + "/trashbin"
-	legacyFilesRoot = "/remote.php/webdav" // the person's files, without their name
+	legacyFilesRoot = "/remote.php/webdav" // the user's files, without the login name in the path
 )
 
-// serveDAV answers in WebDAV.
+// serveDAV authenticates a WebDAV request and dispatches it by method and path.
 func (q *request) serveDAV() error {
 	if q.r.Method == http.MethodOptions {
 		return q.serveOptions()
@@ -49,7 +49,8 @@ func (q *request) serveDAV() error {
 	})
 }
 
-// serveOptions says what the door can do, whoever asks. Android searches only where SEARCH is allowed.
+// serveOptions lists the supported methods and WebDAV classes, without authentication. The Android
+// app searches only if SEARCH is allowed.
 func (q *request) serveOptions() error {
 	header := q.w.Header()
 	header.Set("Allow", "OPTIONS, GET, HEAD, PUT, DELETE, MKCOL, MKCALENDAR, COPY, MOVE, PROPFIND, PROPPATCH, REPORT, SEARCH, LOCK, UNLOCK")
@@ -60,7 +61,8 @@ func (q *request) serveOptions() error {
 	return nil
 }
 
-// serveOrganizer hands a request to the door of calendars and contacts.
+// serveOrganizer passes a request to the NamespaceCalDAV and NamespaceCardDAV frontend. A listing must be admitted
+// first.
 func (q *request) serveOrganizer(isListing bool) error {
 	if isListing {
 		if err := q.admitListing(syncguard.RegularListing); err != nil {
@@ -70,12 +72,14 @@ func (q *request) serveOrganizer(isListing bool) error {
 	return q.caldav.Serve(caldav.UserRequest{Writer: q.w, Request: q.r, Login: q.user.urlLogin(), FullName: q.user.FullName, Files: q.user.Files, Translator: q.translator()})
 }
 
-// isPrincipalDiscovery tells a calendar that has only the bare address from Windows, which looks for folders there.
+// isPrincipalDiscovery reports whether the request is a PROPFIND for the principal at "/". A
+// calendar client that knows only the host name sends this, whereas Windows looks for folders at
+// the same URL.
 func (q *request) isPrincipalDiscovery() bool {
 	if q.path != "/" || q.r.Method != "PROPFIND" {
 		return false
 	}
-	head, _ := io.ReadAll(io.LimitReader(q.r.Body, 16<<10)) // whoever answers meets the same error
+	head, _ := io.ReadAll(io.LimitReader(q.r.Body, 16<<10)) // the handler will get the same error
 	q.r.Body = struct {
 		io.Reader
 		io.Closer
@@ -83,23 +87,24 @@ func (q *request) isPrincipalDiscovery() bool {
 	return bytes.Contains(head, []byte("principal"))
 }
 
-// isPhoneApp reports whether the request is from a phone's app. Those keep a copy of what their person
-// has opened, and remove no original by a list.
+// isPhoneApp reports whether the request comes from a phone app. Phone apps cache the files that
+// the user has opened, and never delete an original because a listing lacks it.
 func (q *request) isPhoneApp() bool {
 	agent := q.r.UserAgent()
 	return strings.Contains(agent, "Nextcloud-android") || strings.Contains(agent, "Nextcloud-iOS") || strings.Contains(agent, "ownCloud-android")
 }
 
-// phoneBarrierTimeout is how long a phone waits for the other houses before it gets the list that is here.
+// phoneBarrierTimeout is how long a phone app waits for the other houses before it gets the local
+// listing.
 const phoneBarrierTimeout = time.Second
 
-// admitListing returns nil when this house may answer with a list.
+// admitListing returns nil if this box may answer with a directory listing.
 func (q *request) admitListing(kind syncguard.ListingKind) error {
 	if q.guard != nil {
 		return q.guard.AdmitListing(kind)
 	}
 	ctx, cancel := context.WithTimeout(q.r.Context(), phoneBarrierTimeout)
 	defer cancel()
-	_ = q.mount.ReadState.Barrier(ctx) // an older list is better than none
+	_ = q.mount.ReadState.Barrier(ctx) // a stale listing is better than none
 	return nil
 }

@@ -16,25 +16,26 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// request is one on its way through the door.
+// request holds the state of one request to the frontend.
 type request struct {
 	*Frontend
 	w    http.ResponseWriter
 	r    *http.Request
-	path string // of the URL, clean
+	path string // cleaned URL path
 
-	user  User             // zero before withAuth
-	tree  *mounts.Tree     // their files and albums
-	mount mounts.Mount     // the space that it is about; of a COPY or MOVE, where that goes
-	guard *syncguard.Guard // nil for a program that does not sync
+	user  User             // zero until the request is authenticated
+	tree  *mounts.Tree     // the user's files and albums
+	mount mounts.Mount     // the target mount; for COPY or MOVE, the destination
+	guard *syncguard.Guard // nil for a client that does not sync
 }
 
+// isBelow reports whether the request path is dir or lies below it.
 func (q *request) isBelow(dir string) bool { return space.IsWithin(q.path, dir) }
 
-// authError wraps why nobody is logged in.
+// authError wraps the reason why authentication failed.
 type authError struct{ error }
 
-// withAuth has fn answer somebody who brings a password.
+// withAuth authenticates the request with HTTP Basic authentication and calls fn if that succeeds.
 func (q *request) withAuth(fn func() error) (err error) {
 	name, password, ok := q.r.BasicAuth()
 	if !ok {
@@ -47,8 +48,8 @@ func (q *request) withAuth(fn func() error) (err error) {
 	return fn()
 }
 
-// splitUserPath returns what follows the person's name in a path below dir, and the path up to there.
-// Another person's name is space.ErrNotFound.
+// splitUserPath splits a path of the form dir/LOGIN/rest into dir/LOGIN and rest. It returns
+// [space.ErrNotFound] if LOGIN is not the login name of the authenticated user.
 func (q *request) splitUserPath(dir, p string) (root, rest string, err error) {
 	below, ok := strings.CutPrefix(p, dir+"/")
 	name, rest, _ := strings.Cut(below, "/")
@@ -58,7 +59,7 @@ func (q *request) splitUserPath(dir, p string) (root, rest string, err error) {
 	return dir + "/" + name, rest, nil
 }
 
-// origin is the start of addresses as the app reached us.
+// origin returns the scheme and host at which the app reached this box.
 func (q *request) origin() string {
 	if q.r.TLS != nil {
 		return "https://" + q.r.Host
@@ -70,7 +71,8 @@ func (q *request) translator() *i18n.Translator {
 	return q.cfg.LanguagePrefs.ForRequest(q.r, q.user.ID)
 }
 
-// writeError answers an error with a sentence, in the form in which the app shows one.
+// writeError writes an error response with a user-facing message, in a format that the app
+// displays.
 func (q *request) writeError(err error) {
 	code, message := q.explainError(err)
 	switch code {
@@ -78,14 +80,14 @@ func (q *request) writeError(err error) {
 		q.cfg.Logger.Error("app request", "method", q.r.Method, "err", err)
 	case http.StatusServiceUnavailable:
 		q.w.Header().Set("Retry-After", "5")
-	case http.StatusUnauthorized: // not Digest: it knows no main password, and programs prefer it
+	case http.StatusUnauthorized: // no Digest: it cannot check the main password, and clients prefer it
 		q.w.Header().Set("WWW-Authenticate", `Basic realm="`+account.DigestRealm+`", charset="UTF-8"`)
 	}
 	q.w.Header().Set("Cache-Control", "no-store")
 	switch {
 	case q.isBelow("/ocs") && !errors.Is(err, errNotSupported):
 		q.writeOCS(code, message, []any{})
-	case q.isBelow("/ocs"), q.isBelow("/index.php"): // with an "ocs" in it, the desktop app would wait for terms of service
+	case q.isBelow("/ocs"), q.isBelow("/index.php"): // with an "ocs" key, the desktop app would wait for terms of service
 		q.writeJSON(code, jsonObject{"message": message})
 	default:
 		var condition string
@@ -96,7 +98,8 @@ func (q *request) writeError(err error) {
 	}
 }
 
-// explainError returns the status and the words for an error. Only a wrong password is 401, at which apps forget theirs.
+// explainError returns the HTTP status and the user-facing message for an error. Only a wrong
+// password yields 401, because that status makes apps forget their password.
 func (q *request) explainError(err error) (int, string) {
 	w := q.translator()
 	t := dav.ExplainError(w, err)
@@ -128,5 +131,6 @@ func (q *request) explainError(err error) (int, string) {
 	return t.Status, t.String()
 }
 
-// statusError is for a request that no app is known to send.
+// statusError returns an error with the given HTTP status, for a request that no app is known to
+// send.
 func statusError(status int) error { return &davxml.StatusError{Status: status} }

@@ -16,7 +16,8 @@ import (
 	"redhen/appliance/frontend/nextcloud/syncguard"
 )
 
-// serveSearch answers a SEARCH: the phones' page of photos, among others.
+// serveSearch serves a SEARCH request. The phone apps send these for their photo gallery, among
+// other things.
 func (q *request) serveSearch() error {
 	body, err := davxml.ReadBody(q.r)
 	if err != nil {
@@ -30,7 +31,7 @@ func (q *request) serveSearch() error {
 	if err != nil {
 		return err
 	}
-	if unescaped, err := url.PathUnescape(dir); err == nil && unescaped != dir && !q.pathExists(dir) { // the apps write it as it is, the RFC escaped
+	if unescaped, err := url.PathUnescape(dir); err == nil && unescaped != dir && !q.pathExists(dir) { // apps send the scope unescaped, but the RFC escapes it
 		dir = unescaped
 	}
 	if dir, err = q.enterMount(dir); err != nil {
@@ -39,6 +40,7 @@ func (q *request) serveSearch() error {
 	return q.runSearch(s, root, dir)
 }
 
+// pathExists reports whether a file or folder exists at a path of the tree.
 func (q *request) pathExists(p string) bool {
 	in, p, err := q.resolveMount(p)
 	if err == nil {
@@ -47,7 +49,7 @@ func (q *request) pathExists(p string) bool {
 	return err == nil
 }
 
-// serveFavourites answers the REPORT by which the iPhone asks for them.
+// serveFavourites serves the REPORT request with which the iPhone app lists favourites.
 func (q *request) serveFavourites(root, dir string) error {
 	body, err := davxml.ReadBody(q.r)
 	if err != nil {
@@ -59,7 +61,8 @@ func (q *request) serveFavourites(root, dir string) error {
 	return q.runSearch(search.FavouritesQuery(davxml.ParsePropRequest(body)), root, dir)
 }
 
-// runSearch looks below a folder of the request's space; from the top one also in the albums.
+// runSearch runs a search below a folder of the current mount and writes the response. A search
+// from the root folder includes the albums.
 func (q *request) runSearch(s *search.Query, root, dir string) error {
 	if err := q.admitListing(syncguard.RegularListing); err != nil {
 		return err
@@ -75,10 +78,11 @@ func (q *request) runSearch(s *search.Query, root, dir string) error {
 	return q.writeMultistatus(root, s.RequestedProps, found)
 }
 
-// albumSearchTimeout is how long a search waits for albums.
+// albumSearchTimeout limits how long a search waits for albums.
 const albumSearchTimeout = 5 * time.Second
 
-// queryMounts returns what look finds in the request's space, and in those albums that answer.
+// queryMounts runs query on the current mount and, if includeAlbums is set, on every album. It
+// returns the combined results, without those of albums that fail or time out.
 func (q *request) queryMounts(includeAlbums bool, query func(context.Context, mounts.Mount) ([]space.Info, error)) ([]mounts.Entry, error) {
 	all := []mounts.Mount{q.mount}
 	found, err := query(q.r.Context(), q.mount)
@@ -92,7 +96,7 @@ func (q *request) queryMounts(includeAlbums bool, query func(context.Context, mo
 	}
 	lists := slices.Concat([][]space.Info{found}, make([][]space.Info, len(all)-1))
 	mounts.ForEachAlbum(q.r.Context(), albumSearchTimeout, all[1:], func(ctx context.Context, i int) {
-		lists[i+1], _ = query(ctx, all[i+1]) // the others matter more
+		lists[i+1], _ = query(ctx, all[i+1]) // a failing album must not fail the search
 	})
 	var entries []mounts.Entry
 	for i, list := range lists {

@@ -34,17 +34,19 @@ const (
 	desktopAgent = "Mozilla/5.0 (Linux) mirall/3.7.3 (Nextcloud)"
 )
 
-// testEnv is the door of one box with one person.
+// testEnv is the Nextcloud frontend of one box with one user. It also serves as the fake for the
+// dependencies of the frontend.
 type testEnv struct {
 	t              testing.TB
 	handler        http.Handler
 	store          *spacetest.Store
 	userFS         *space.FS
 	partitioned    bool
-	hasUncommitted bool // it shows writes that are not decided
-	authErr        error
-	notices        []status.Notification
-	revoked        []string // device passwords
+	hasUncommitted bool // reads include uncommitted writes
+	// authErr is returned by every authentication attempt if it is set.
+	authErr error
+	notices []status.Notification
+	revoked []string // app passwords that were revoked
 }
 
 func newTestEnv(t testing.TB) *testEnv {
@@ -116,7 +118,7 @@ func (w *testEnv) purge(ctx context.Context, user nextcloud.User, node catalog.N
 	return err
 }
 
-// testClient is a program at the door.
+// testClient simulates a client of the frontend.
 type testClient struct {
 	*testEnv
 	userAgent, password string
@@ -147,7 +149,7 @@ func (a testClient) send(method, target string, body io.Reader, header ...string
 	return response{w}
 }
 
-// expectStatus sends a request that must get a status.
+// expectStatus sends a request and fails the test unless the response has the given status.
 func (a testClient) expectStatus(status int, method, target, body string, header ...string) response {
 	a.t.Helper()
 	got := a.send(method, target, strings.NewReader(body), header...)
@@ -157,7 +159,7 @@ func (a testClient) expectStatus(status int, method, target, body string, header
 	return got
 }
 
-// assertFileContent checks the bytes of a file.
+// assertFileContent checks the content of a file.
 func (a testClient) assertFileContent(path, want string) {
 	a.t.Helper()
 	if got := a.expectStatus(200, "GET", userFilesPath+path, "").Body.String(); got != want {
@@ -165,9 +167,10 @@ func (a testClient) assertFileContent(path, want string) {
 	}
 }
 
-// jsonValue returns the value in a JSON answer that keys lead to, nil when there is none.
+// jsonValue returns the value at a slash-separated key path in a JSON response, or nil if there is
+// none.
 func (a response) jsonValue(path string) (v any) {
-	_ = json.Unmarshal(a.Body.Bytes(), &v) // then there is none
+	_ = json.Unmarshal(a.Body.Bytes(), &v) // invalid JSON yields nil
 	for key := range strings.SplitSeq(path, "/") {
 		if list, ok := v.([]any); ok && key == "0" && len(list) > 0 {
 			v = list[0]
@@ -179,10 +182,12 @@ func (a response) jsonValue(path string) (v any) {
 	return v
 }
 
-// propRow is one response of a list: "href", and the properties of its first propstat by their written names.
+// propRow is one response element of a listing. It holds "href" and the properties of the first
+// propstat, by their prefixed names.
 type propRow map[string]string
 
-// parseRows reads a list as the iPhone does: by the letters of its prefixes, and the first propstat alone.
+// parseRows parses a listing as the iPhone app does. The app matches namespace prefixes literally
+// and reads only the first propstat.
 func (a response) parseRows(t testing.TB) (rows []propRow) {
 	t.Helper()
 	var open []string
@@ -214,12 +219,13 @@ func (a response) parseRows(t testing.TB) (rows []propRow) {
 		if name, ok := strings.CutPrefix(at, "d:multistatus d:response d:propstat d:prop "); ok && propstats == 1 {
 			rows[len(rows)-1][name] += text
 		} else if at == "d:multistatus d:response d:href" {
-			plain, _ := url.PathUnescape(text) // a wrong one is found wrong
+			plain, _ := url.PathUnescape(text) // an invalid href fails the later comparison
 			rows[len(rows)-1]["href"] += plain
 		}
 	}
 }
 
+// rowPaths returns the hrefs of the rows, relative to the user's files.
 func rowPaths(rows []propRow) (list []string) {
 	for _, r := range rows {
 		list = append(list, strings.TrimPrefix(r["href"], userFilesPath))
@@ -227,7 +233,7 @@ func rowPaths(rows []propRow) (list []string) {
 	return list
 }
 
-// propElement is the XML that names properties such as "d:getetag".
+// propElement returns the prop element for space-separated property names such as "d:getetag".
 func propElement(names string) string {
 	return "<d:prop><" + strings.Join(strings.Fields(names), "/><") + "/></d:prop>"
 }
@@ -243,6 +249,7 @@ func searchBody(names, scope, where, rest string) string {
 		`</d:href><d:depth>infinity</d:depth></d:scope></d:from><d:where>` + where + `</d:where>` + rest + `</d:basicsearch></d:searchrequest>`
 }
 
+// comparisonXML returns a search condition that compares a property with a literal.
 func comparisonXML(operator, prop, literal string) string {
 	return "<d:" + operator + ">" + propElement(prop) + "<d:literal>" + literal + "</d:literal></d:" + operator + ">"
 }

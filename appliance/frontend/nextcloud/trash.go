@@ -13,13 +13,16 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// maxTrashItems is how many removed things an app is shown: the latest.
+// maxTrashItems is the maximum number of trash items that an app is shown. The most recent items
+// are shown.
 const maxTrashItems = 5000
 
-// errListTrashedFolder: a removed folder is one thing, until it is back.
+// errListTrashedFolder is returned for a request to list a folder in the trash. A deleted folder is
+// a single item until it is restored.
 var errListTrashedFolder = errors.New("cloud: a removed folder is not opened")
 
-// serveTrash answers for what was removed: …/trash lists it, a MOVE brings a thing back, and DELETE ends it.
+// serveTrash serves the trash. PROPFIND on …/trash lists it, MOVE restores an item, and DELETE
+// deletes an item permanently.
 func (q *request) serveTrash() error {
 	root, rest, err := q.splitUserPath(trashRoot, q.path)
 	if err != nil || !space.IsWithin("/"+rest, "/trash") {
@@ -66,6 +69,7 @@ func (q *request) servePurge(node catalog.NodeID) error {
 	return nil
 }
 
+// loadTrashItems returns the most recent items in the user's trash.
 func (q *request) loadTrashItems() (all []space.TrashItem, _ error) {
 	for cursor := ""; ; {
 		page, next, err := q.user.Files.ListTrash(q.r.Context(), cursor, 1000)
@@ -75,7 +79,7 @@ func (q *request) loadTrashItems() (all []space.TrashItem, _ error) {
 	}
 }
 
-// trashSuffix tells removed things of one name apart.
+// trashSuffix returns the name suffix that distinguishes trash items with the same name.
 func (q *request) trashSuffix(item space.TrashItem) string { return ".d" + q.mount.FileID(item.NodeID) }
 
 func (q *request) listTrash(dir string) error {
@@ -108,7 +112,7 @@ func (q *request) propfindTrashItem(dir string, item space.TrashItem) error {
 	return err
 }
 
-// writeTrashItems ends an answer with removed things.
+// writeTrashItems adds trash items to a multistatus response and ends the response.
 func (q *request) writeTrashItems(a *davxml.MultistatusWriter, dir string, all ...space.TrashItem) {
 	l := propResolver{request: q, usage: func() (space.Usage, error) { return space.Usage{}, nil }}
 	defaults := defaultProps()

@@ -13,7 +13,8 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// serveUploads takes a file in parts: MKCOL …/ID, PUT …/ID/PART for each, and MOVE …/ID/.file to where it belongs.
+// serveUploads serves chunked uploads. The app sends MKCOL …/ID, then PUT …/ID/PART for each part,
+// and finally MOVE …/ID/.file to the destination.
 func (q *request) serveUploads() error {
 	_, rest, err := q.splitUserPath(uploadsRoot, q.path)
 	id, part, _ := strings.Cut(rest, "/")
@@ -41,6 +42,7 @@ func (q *request) serveUploads() error {
 	return statusError(http.StatusMethodNotAllowed)
 }
 
+// respondCreated sends 201 Created if err is nil. It returns err.
 func (q *request) respondCreated(err error) error {
 	if err == nil {
 		q.w.WriteHeader(http.StatusCreated)
@@ -48,7 +50,8 @@ func (q *request) respondCreated(err error) error {
 	return err
 }
 
-// totalLength returns the size of the whole file, -1 where the app does not say it: Android never does.
+// totalLength returns the size of the whole file, or -1 if the app does not send it. The Android
+// app never does.
 func (q *request) totalLength() int64 {
 	if n, err := strconv.ParseInt(q.r.Header.Get("OC-Total-Length"), 10, 64); err == nil && n >= 0 {
 		return n
@@ -56,8 +59,9 @@ func (q *request) totalLength() int64 {
 	return -1
 }
 
-// beginUpload says at once when a film cannot fit, and not after an hour of sending. Where the app says that it is
-// for an album, the bytes go to that one's houses.
+// beginUpload starts a chunked upload. It fails immediately if a large file such as a video cannot
+// fit, instead of after an hour of uploading. If the app names a destination in an album, the bytes
+// go to the houses of that album.
 func (q *request) beginUpload(id string) error {
 	files := q.user.Files
 	if _, p, err := q.parseDestination(); err == nil {
@@ -76,7 +80,7 @@ func (q *request) beginUpload(id string) error {
 	return q.respondCreated(q.chunkedUploads.Begin(q.r.Context(), files, id))
 }
 
-// listParts tells an app where to go on.
+// listParts lists the parts received so far, so that an app knows where to resume.
 func (q *request) listParts(file *chunked.Upload) error {
 	asked, withChildren, err := q.parsePropfind()
 	if err != nil {
@@ -100,7 +104,7 @@ func (q *request) listParts(file *chunked.Upload) error {
 	return nil
 }
 
-// finishUpload gives the file its name.
+// finishUpload completes a chunked upload by storing the file at its destination.
 func (q *request) finishUpload(file *chunked.Upload) error {
 	root, p, err := q.parseDestination()
 	if err != nil {

@@ -9,14 +9,14 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// userInfo tells an app whose it is. The id is part of all its paths.
+// userInfo describes the authenticated user. The app uses the returned id in all its paths.
 func (q *request) userInfo() (any, error) {
 	if _, name, ok := strings.Cut(q.path, "/cloud/users/"); ok && account.NormalizeLoginName(name) != q.user.urlLogin() {
 		return nil, space.ErrNotFound
 	}
 	const unlimited = -3
 	quota := jsonObject{"quota": unlimited, "free": 0, "used": 0, "total": 0, "relative": 0}
-	if u, err := q.user.Files.Usage(q.r.Context()); err == nil && u.Known { // who it is matters more
+	if u, err := q.user.Files.Usage(q.r.Context()); err == nil && u.Known { // the identity matters more than the quota
 		total := u.Used + u.Available
 		quota["free"], quota["used"], quota["total"] = u.Available, u.Used, total
 		quota["relative"] = math.Round(10_000*float64(u.Used)/float64(max(total, 1))) / 100
@@ -27,7 +27,8 @@ func (q *request) userInfo() (any, error) {
 	}, nil
 }
 
-// createAppPassword gives an app that came with the person's own password one for itself. At 403 it keeps the one that it has.
+// createAppPassword creates an app password for an app that logged in with the user's main
+// password. After a 403 response the app keeps the password that it has.
 func (q *request) createAppPassword() (any, error) {
 	_, password, _ := q.r.BasicAuth()
 	if account.IsAppPassword(password) || strings.HasSuffix(q.r.Header.Get("Sec-Fetch-Site"), "-site") {
@@ -37,7 +38,7 @@ func (q *request) createAppPassword() (any, error) {
 	return jsonObject{"apppassword": password}, err
 }
 
-// revokeAppPassword ends the password of an app that logs out.
+// revokeAppPassword revokes the password of an app that logs out.
 func (q *request) revokeAppPassword() (any, error) {
 	_, password, _ := q.r.BasicAuth()
 	if !account.IsAppPassword(password) {

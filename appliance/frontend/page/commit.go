@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// commitTimeout is how long a page waits for the circle to decide something; then it
-// says that too few houses are in reach.
+// commitTimeout is how long a page waits for the circle to commit a change. After that, the page
+// says that too few houses are reachable.
 const commitTimeout = 10 * time.Second
 
-// WithCommitTimeout bounds the time of what the circle has to decide, so that nobody looks at
-// a page that does not come.
+// WithCommitTimeout wraps a handler that waits for the circle to commit a change. It limits the
+// wait to commitTimeout, so that the user is not left with a page that never loads.
 func WithCommitTimeout(fn Handler) Handler {
 	return func(q *Request) error {
 		ctx, cancel := context.WithTimeout(q.R.Context(), commitTimeout)
@@ -25,8 +25,8 @@ const (
 	visibilityPollInterval = 200 * time.Millisecond
 )
 
-// WaitUntilVisible waits a moment until what was decided shows, so that the next page does not
-// tell of how it was before.
+// WaitUntilVisible polls isVisible until it reports that a committed change can be read, for at
+// most visibilityTimeout. This keeps the next page from showing the old state.
 func (q *Request) WaitUntilVisible(isVisible func(context.Context) bool) {
 	ctx, cancel := context.WithTimeout(q.R.Context(), visibilityTimeout)
 	defer cancel()

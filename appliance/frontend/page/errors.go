@@ -19,18 +19,19 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Errors of forms.
+// Errors in submitted forms.
 var (
-	// ErrWrongClaimCode says that the code is wrong, or missing.
+	// ErrWrongClaimCode means that the code for claiming a box is wrong or missing.
 	ErrWrongClaimCode = errors.New("pages: wrong claim code")
-	// ErrClaimWindowClosed says that the box waits for no one any more until it is plugged in again.
+	// ErrClaimWindowClosed means that the box cannot be claimed until it is unplugged and plugged
+	// in again.
 	ErrClaimWindowClosed = errors.New("pages: the time to claim the box is over")
-	// ErrFormTooLarge says that a form is larger than any of ours.
+	// ErrFormTooLarge means that a submitted form is larger than any form of these pages.
 	ErrFormTooLarge = errors.New("pages: form too large")
 )
 
-// FormErrorMessage returns which field an error is about, and the sentence for it; false
-// when the person can do nothing about it.
+// FormErrorMessage returns the form field that an error refers to, and a user-facing message for
+// the error. It reports false if the user can do nothing about the error.
 func FormErrorMessage(w *i18n.Translator, err error) (field, text string, ok bool) {
 	if slow, is := errors.AsType[*account.ThrottledError](err); is {
 		return "password", w.Translate("error.slow", "wait", w.FormatWaitTime(slow.Wait)), true
@@ -95,7 +96,8 @@ func FormErrorMessage(w *i18n.Translator, err error) (field, text string, ok boo
 	return "", text, text != ""
 }
 
-// circleErrorMessage is what an error of the packages below says, empty for one of others.
+// circleErrorMessage returns the user-facing message for an error from package circle, rejoin or
+// drill. It returns "" for any other error.
 func circleErrorMessage(w *i18n.Translator, err error) string {
 	if s, ok := circle.Explain(err); ok {
 		return s.Translate(w)
@@ -109,9 +111,9 @@ func circleErrorMessage(w *i18n.Translator, err error) string {
 	return ""
 }
 
-// ErrorMessage says in words why something did not work, whatever it was.
+// ErrorMessage returns a user-facing message for any error. It logs internal errors.
 func (q *Request) ErrorMessage(err error) string {
-	if errors.Is(err, account.ErrWrongCredentials) { // of whoever is logged in
+	if errors.Is(err, account.ErrWrongCredentials) { // the password of the logged-in user
 		return q.Translate("error.old-password")
 	}
 	if _, text, ok := FormErrorMessage(q.Translator, err); ok {

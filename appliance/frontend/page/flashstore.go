@@ -8,15 +8,15 @@ import (
 	"redhen/provision/ident"
 )
 
-// FlashStore keeps small things in memory for the next page of one person: what just
-// happened, a ticket, a password that is shown once. Their addresses do not tell
-// what they are, and nobody else can look.
+// FlashStore keeps small values in memory for a user's next page, such as a flash message, a
+// ticket, or a password that is shown only once. The ID of a value, which appears in URLs, reveals
+// nothing about it, and only the owner can read the value.
 type FlashStore struct {
 	now func() time.Time
 
 	mu    sync.Mutex // guards items and order
 	items map[string]flashItem
-	order []string // oldest first
+	order []string // IDs, oldest first
 }
 
 type flashItem struct {
@@ -25,15 +25,15 @@ type flashItem struct {
 	value   any
 }
 
-// MaxFlashItems bounds the things on it: the oldest go.
+// MaxFlashItems is the maximum number of values in a FlashStore. Beyond it, the oldest are evicted.
 const MaxFlashItems = 1000
 
-// NewFlashStore returns an empty one; now is the time.
+// NewFlashStore returns an empty store that uses now as its clock.
 func NewFlashStore(now func() time.Time) *FlashStore {
 	return &FlashStore{now: now, items: map[string]flashItem{}}
 }
 
-// Put keeps a thing for its owner and returns its ID.
+// Put stores a value for its owner for the duration ttl, and returns the ID of the value.
 func (s *FlashStore) Put(owner ident.AccountID, value any, ttl time.Duration) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -47,14 +47,15 @@ func (s *FlashStore) Put(owner ident.AccountID, value any, ttl time.Duration) st
 	return id
 }
 
-// Delete forgets a thing.
+// Delete removes a value.
 func (s *FlashStore) Delete(id string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.items, id)
 }
 
-// GetFlash returns a thing of the owner that is still there; it stays.
+// GetFlash returns the owner's value with the given ID, if it has type T and has not expired. The
+// value remains in the store.
 func GetFlash[T any](s *FlashStore, owner ident.AccountID, id string) (value T, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -11,27 +11,27 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// Form is what a person filled in, and what is wrong with it, field by field.
+// Form holds the values that a user submitted, and the error message for each invalid field.
 type Form struct {
 	translator *i18n.Translator
 	Values     map[string]string
 	Errors     map[string]string
-	// Error is wrong with the whole.
+	// Error is an error message for the form as a whole.
 	Error string
 
-	lastErr          error // what Blame was told last
+	lastErr          error // the last error that SetError accepted
 	savePassword     func(password string) (id string)
-	savedPasswordIDs map[string]string // the passwords that are kept for the next try, by field
-	invalidFields    []Field           // in the order of the page, once that was rendered; see Show
-	formErrorShown   bool              // the page has a place for Error
+	savedPasswordIDs map[string]string // IDs of the passwords saved for the next attempt, by field
+	invalidFields    []Field           // in page order, set by rendering; see Request.Render
+	formErrorShown   bool              // the page displays Error
 }
 
-// NewForm returns an empty form.
+// NewForm returns a form that is empty except for the "to" parameter of the URL.
 func (q *Request) NewForm() *Form {
 	return q.NewFormWithValues(map[string]string{"to": q.R.URL.Query().Get("to")})
 }
 
-// NewFormWithValues returns a form that is filled in.
+// NewFormWithValues returns a form that is filled in with values.
 func (q *Request) NewFormWithValues(values map[string]string) *Form {
 	if values == nil {
 		values = map[string]string{}
@@ -39,7 +39,8 @@ func (q *Request) NewFormWithValues(values map[string]string) *Form {
 	return &Form{translator: q.Translator, Values: values, Errors: map[string]string{}, savePassword: q.savePassword, savedPasswordIDs: map[string]string{}}
 }
 
-// limitedBody is the body of a form; file uploads have bounds of their own.
+// limitedBody returns the request body, limited to MaxFormBytes. File uploads are exempt because
+// they have their own limits.
 func (q *Request) limitedBody() (body readCloser) {
 	contentType := q.R.Header.Get("Content-Type")
 	if strings.HasPrefix(contentType, "multipart/form-data") || contentType == "application/octet-stream" {
@@ -48,7 +49,7 @@ func (q *Request) limitedBody() (body readCloser) {
 	return http.MaxBytesReader(q.W, q.R.Body, MaxFormBytes)
 }
 
-// ParseForm reads a form that was sent.
+// ParseForm parses the submitted form.
 func (q *Request) ParseForm() (*Form, error) {
 	if err := q.R.ParseForm(); err != nil {
 		return nil, errors.Join(ErrFormTooLarge, err)
@@ -60,7 +61,8 @@ func (q *Request) ParseForm() (*Form, error) {
 	return q.NewFormWithValues(q.RestoreSavedPasswords(values)), nil
 }
 
-// Get returns a field without spaces at its ends; passwords are taken as they are.
+// Get returns the value of a field without leading and trailing white space. Passwords are returned
+// unchanged.
 func (f *Form) Get(name string) string {
 	v := f.Values[name]
 	if strings.Contains(name, "password") {
@@ -69,7 +71,8 @@ func (f *Form) Get(name string) string {
 	return strings.TrimSpace(v)
 }
 
-// DisplayValue is what to show in the field again; no password is.
+// DisplayValue returns the value to show in a field when the form is rendered again. It returns ""
+// for passwords.
 func (f *Form) DisplayValue(name string) string {
 	if strings.Contains(name, "password") || f == nil {
 		return ""
@@ -77,12 +80,13 @@ func (f *Form) DisplayValue(name string) string {
 	return f.Values[name]
 }
 
-// AddError notes a sentence beside a field.
+// AddError attaches the translated message for key to the named field.
 func (f *Form) AddError(name, key string, args ...any) {
 	f.Errors[name] = f.translator.Translate(key, args...)
 }
 
-// Require notes which of the fields are empty, and reports whether none is.
+// Require adds an error to each of the named fields that is empty, and reports whether all of them
+// are filled in.
 func (f *Form) Require(names ...string) bool {
 	ok := true
 	for _, name := range names {
@@ -94,8 +98,9 @@ func (f *Form) Require(names ...string) bool {
 	return ok
 }
 
-// SetError puts the sentence for err beside the field that it is about: if that is
-// not among fields, above the form. False: err is no fault of the person's.
+// SetError attaches the message for err to the field that the error refers to. If that field is not
+// among fields, the message goes above the form. SetError reports false if err is not the user's
+// fault.
 func (f *Form) SetError(err error, fields ...string) bool {
 	field, text, ok := FormErrorMessage(f.translator, err)
 	if !ok {
@@ -103,7 +108,7 @@ func (f *Form) SetError(err error, fields ...string) bool {
 	}
 	f.lastErr = err
 	if _, hasLogin := f.Values["login"]; !hasLogin && errors.Is(err, account.ErrWrongCredentials) {
-		text = f.translator.Translate("error.old-password") // no name was asked
+		text = f.translator.Translate("error.old-password") // the form did not ask for a login name
 	}
 	if slices.Contains(fields, field) {
 		f.Errors[field] = text
@@ -113,13 +118,14 @@ func (f *Form) SetError(err error, fields ...string) bool {
 	return true
 }
 
-// DisplayError is Error, for the place where it stands on the page.
+// DisplayError returns Error and records that the page displays it. Templates call it where the
+// message belongs.
 func (f *Form) DisplayError() string {
 	f.formErrorShown = true
 	return f.Error
 }
 
-// undisplayedErrors is what is wrong and has no place on the page that was rendered.
+// undisplayedErrors returns the error messages that the rendered page did not display.
 func (f *Form) undisplayedErrors() (list []string) {
 	if f.Error != "" && !f.formErrorShown {
 		list = append(list, f.Error)
@@ -133,26 +139,35 @@ func (f *Form) undisplayedErrors() (list []string) {
 	return list
 }
 
-// Failed reports whether something is wrong with the form. A nil form is right.
+// Failed reports whether the form has any error. A nil form has none.
 func (f *Form) Failed() bool { return f != nil && (f.Error != "" || len(f.Errors) > 0) }
 
-// InvalidFields are the fields with something wrong, in the order of the page.
+// InvalidFields returns the fields that have an error, in page order.
 func (f *Form) InvalidFields() []Field { return f.invalidFields }
 
-// Field is one field of a form, ready for its template.
+// Field is one field of a form, prepared for its template.
 type Field struct {
 	Name, Label, Hint, Value, Error string
 	Type, Autocomplete, Accept      string
-	Optional, Multiline, Verbatim   bool
-	// Autofocus: it is the first with something wrong, where the person goes on.
+	// Verbatim turns off automatic capitalization and spell checking.
+	Optional, Multiline, Verbatim bool
+	// Autofocus is set on the first invalid field, where the user continues.
 	Autofocus bool
-	// SavedPasswordID stands for a password that was typed and is right: it need not be typed again.
+	// SavedPasswordID stands for a valid password that the user has already typed and need not type
+	// again.
 	SavedPasswordID string
 }
 
-// newField describes a field. Options are "type=…", "complete=…" (autocomplete), "accept=…" (of
-// files), "label=…" and "hint=…" (keys of words), "value=…", "plain" (no hint), "optional",
-// "large" and "mono"; "said=…" is a label as it is, and "value=…" holds until the form was sent.
+// newField returns the description of a form field for a template. The options are:
+//
+//   - "type=…": the input type.
+//   - "complete=…": the autocomplete attribute.
+//   - "accept=…": the accepted file types.
+//   - "label=…" and "hint=…": message keys for the label and the hint.
+//   - "said=…": a literal label.
+//   - "value=…": the initial value, which applies until the form is submitted.
+//   - "plain": no hint.
+//   - "optional", "large" and "mono": set Optional, Multiline and Verbatim.
 func newField(w *i18n.Translator, f *Form, name string, options ...string) (Field, error) {
 	d := Field{Name: name, Type: "text", Label: w.Translate("field." + name)}
 	if w.HasMessage("hint." + name) {
@@ -170,7 +185,7 @@ func newField(w *i18n.Translator, f *Form, name string, options ...string) (Fiel
 		f.bindField(&d)
 	}
 	if d.Type == "password" {
-		d.Value = "" // no secret is shown again
+		d.Value = "" // never send a password back to the browser
 	}
 	return d, nil
 }
@@ -206,7 +221,8 @@ func (d *Field) applyOption(w *i18n.Translator, option string) error {
 	return nil
 }
 
-// bindField gives a field what is wrong with it, or what was typed there.
+// bindField copies the error of a field into d and records the field as invalid. For a valid new
+// password, it saves the password and sets d.SavedPasswordID.
 func (f *Form) bindField(d *Field) {
 	d.Error = f.Errors[d.Name]
 	if d.Error == "" {

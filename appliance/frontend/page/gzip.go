@@ -7,16 +7,17 @@ import (
 	"strings"
 )
 
-// gzipBytes makes a stylesheet or a script a third as long.
+// gzipBytes compresses data with gzip. A stylesheet or script shrinks to about a third.
 func gzipBytes(data []byte) []byte {
 	var b bytes.Buffer
 	w := gzip.NewWriter(&b)
-	w.Write(data) // a buffer never fails
+	w.Write(data) // writing to a buffer never fails
 	w.Close()
 	return b.Bytes()
 }
 
-// acceptsGzip reports whether a request names gzip as browsers do, without a weight.
+// acceptsGzip reports whether the Accept-Encoding header lists gzip without a quality value, as
+// browsers do.
 func acceptsGzip(r *http.Request) bool {
 	for coding := range strings.SplitSeq(r.Header.Get("Accept-Encoding"), ",") {
 		if strings.TrimSpace(coding) == "gzip" {

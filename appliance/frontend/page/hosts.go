@@ -9,19 +9,21 @@ import (
 	"strings"
 )
 
-// SharedHostName leads to the box of this house, whatever it is called. A browser
-// would send what is stored under it to any box of any house: so nothing is.
+// SharedHostName is the host name that resolves to the box of the local house, whatever that box is
+// called. A browser would send anything stored under this name to any box in any house, so nothing
+// is stored under it.
 const SharedHostName = "redhen.local"
 
-// IsServedAtSharedHost lists what redhen.local itself answers at a box that is taken: what needs no
-// cookie.
+// IsServedAtSharedHost reports whether a claimed box serves path at redhen.local itself. These are
+// the paths that need no cookie.
 func IsServedAtSharedHost(path string) bool {
 	return slices.Contains([]string{"/", "/manifest.webmanifest", "/language", "/claim", "/found", "/p", "/p/photo", "/p/look", "/join", "/join/stop", "/joining", "/live/joining", "/live/start", "/receive", "/box/retire", "/box/anew"}, path) ||
 		strings.HasPrefix(path, "/static/") || strings.HasPrefix(path, "/arrive/")
 }
 
-// Redirect leads on with GET. A browser does not follow a form to another host name (the
-// policy's form-action holds for redirects, too): there, a page leads on.
+// Redirect redirects the browser with a GET request. After a form submission, a browser does not
+// follow a redirect to another host, because the form-action directive of the content security
+// policy also applies to redirects. In that case Redirect sends a page that forwards the browser.
 func (q *Request) Redirect(to string) {
 	if q.R.Method == http.MethodGet || q.R.Method == http.MethodHead || !q.isCrossHost(to) {
 		http.Redirect(q.W, q.R, to, http.StatusSeeOther)
@@ -36,7 +38,7 @@ func (q *Request) Redirect(to string) {
 	}
 }
 
-// isCrossHost reports whether an address is not answered at the host name of the request.
+// isCrossHost reports whether a URL is served at a different host name than the request.
 func (q *Request) isCrossHost(to string) bool {
 	u, err := url.Parse(to)
 	if err != nil {
@@ -48,7 +50,7 @@ func (q *Request) isCrossHost(to string) bool {
 	return NormalizeHost(q.R.Host) == SharedHostName && q.Circle.IsClaimed() && !IsServedAtSharedHost(u.Path)
 }
 
-// BoxHostName is the best host name of this box, empty when it has none.
+// BoxHostName returns the preferred host name of this box, or "" if it has none.
 func (s *Renderer) BoxHostName() string {
 	for _, name := range s.HostNames() {
 		if name != SharedHostName {
@@ -58,8 +60,8 @@ func (s *Renderer) BoxHostName() string {
 	return ""
 }
 
-// BoxBaseURL is the start of addresses at this box's own name, at the port of the request. A box
-// without a name has its address, as far as that is known.
+// BoxBaseURL returns the base URL at this box's own host name, with the port of the request. If the
+// box has no host name, it returns the result of IPBaseURL.
 func (s *Renderer) BoxBaseURL(r *http.Request) string {
 	if name := s.BoxHostName(); name != "" {
 		return baseURLForHost(name, r)
@@ -67,7 +69,8 @@ func (s *Renderer) BoxBaseURL(r *http.Request) string {
 	return s.IPBaseURL(r)
 }
 
-// IPBaseURL is BoxBaseURL by the address that the request reached; empty when that is not known.
+// IPBaseURL returns the base URL at the IP address on which the request arrived, or "" if that
+// address is unknown.
 func (s *Renderer) IPBaseURL(r *http.Request) string {
 	local, _ := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
 	if local == nil {
@@ -87,15 +90,15 @@ func (s *Renderer) IPBaseURL(r *http.Request) string {
 	return baseURLForHost(a.String(), r)
 }
 
-// interfaceIPv4 is the IPv4 address of the network card that has a: people can type it, and
-// browsers open no address of one link alone.
+// interfaceIPv4 returns the IPv4 address of the network interface that has the address a. Users can
+// type an IPv4 address, and browsers do not open link-local IPv6 addresses.
 func interfaceIPv4(a netip.Addr) netip.Addr {
 	ifaces, err := net.Interfaces()
 	if err != nil {
 		return netip.Addr{}
 	}
 	for _, iface := range ifaces {
-		addrs, _ := iface.Addrs() // one that has just gone has none
+		addrs, _ := iface.Addrs() // an interface that has just disappeared has none
 		var matches bool
 		var v4 netip.Addr
 		for _, addr := range addrs {
@@ -122,7 +125,8 @@ func baseURLForHost(host string, r *http.Request) string {
 	return "http://" + host
 }
 
-// BaseURL is the start of addresses as the person reached us; at redhen.local, our own name's.
+// BaseURL returns the base URL at which the user reached this box. At redhen.local it returns the
+// base URL of the box's own host name instead.
 func (q *Request) BaseURL() string {
 	if NormalizeHost(q.R.Host) == SharedHostName {
 		if own := q.BoxBaseURL(q.R); own != "" {
@@ -136,7 +140,8 @@ func (q *Request) BaseURL() string {
 	return scheme + q.R.Host
 }
 
-// NormalizeHost is the host of host:port, in lower case, without brackets and the dot of a full name.
+// NormalizeHost returns the host of a host:port pair in lower case, without brackets or a trailing
+// dot.
 func NormalizeHost(hostport string) string {
 	host, _, err := net.SplitHostPort(hostport)
 	if err != nil {

@@ -7,27 +7,31 @@ import (
 	"redhen/provision/ident"
 )
 
-// Job is a thing that takes longer than a request, such as a fire drill: it goes on
-// when the browser leaves, while Renderer.RunJobs does. S is what it tells of itself. The zero
-// Errand has not begun; it is safe for concurrent use.
+// Job is a background task that outlasts the request that starts it, such as a fire drill. It
+// continues after the browser disconnects, for as long as Renderer.RunJobs runs. S is the type of
+// its progress report.
+//
+// The zero Job has not started. A Job is safe for concurrent use.
 type Job[S any] struct {
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	state   JobState[S]
 	cancel  func()
-	changed chan struct{} // closed and renewed at every change; nil before the first
+	changed chan struct{} // closed and replaced at every change; initially nil
 }
 
-// JobState is how far an errand is.
+// JobState is a snapshot of the progress of a Job.
 type JobState[S any] struct {
 	Started, Running bool
-	StartedBy        ident.AccountID // who began it
+	StartedBy        ident.AccountID // the user who started the job
 	Progress         S
-	// Err says why it ended; nil while it runs, and when it succeeded.
+	// Err is the error with which the job ended. It is nil while the job runs and after it has
+	// succeeded.
 	Err error
 }
 
-// Start has fn done in the name of the person who asks, false while it is being done
-// already. fn tells how far it is by changing the state.
+// Start runs fn in the background on behalf of the request's user. It returns false if the job is
+// already running, or if the request ends before the job starts. fn reports its progress by passing
+// a function that modifies the progress value to report.
 func (e *Job[S]) Start(q *Request, initial S, fn func(ctx context.Context, report func(func(*S))) error) bool {
 	started := false
 	e.update(func(d *JobState[S]) {
@@ -56,7 +60,7 @@ func (e *Job[S]) Start(q *Request, initial S, fn func(ctx context.Context, repor
 	return true
 }
 
-// Stop ends it, if it is being done.
+// Stop cancels the job if it is running.
 func (e *Job[S]) Stop() {
 	e.mu.Lock()
 	stop := e.cancel
@@ -66,7 +70,7 @@ func (e *Job[S]) Stop() {
 	}
 }
 
-// Snapshot returns how far it is, and a channel that is closed at the next change.
+// Snapshot returns the current state of the job, and a channel that is closed at the next change.
 func (e *Job[S]) Snapshot() (JobState[S], <-chan struct{}) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -86,7 +90,7 @@ func (e *Job[S]) update(fn func(*JobState[S])) {
 	e.changed = make(chan struct{})
 }
 
-// RunJobs does errands until ctx ends, and waits for those that are under way.
+// RunJobs runs jobs until ctx is done, and then waits for the running jobs to return.
 func (s *Renderer) RunJobs(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()

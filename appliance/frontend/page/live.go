@@ -13,20 +13,21 @@ import (
 )
 
 const (
-	// MaxLiveStreams bounds the streams that are open at once.
+	// MaxLiveStreams is the maximum number of event streams that are open at once.
 	MaxLiveStreams = 64
-	// streamPollInterval is how often a stream looks for news that nobody announces.
+	// streamPollInterval is how often a stream checks for changes that have no change signal.
 	streamPollInterval = 2 * time.Second
-	// maxStreamAge ends a stream; the browser comes again by itself.
+	// maxStreamAge is the time after which a stream is closed. The browser reconnects
+	// automatically.
 	maxStreamAge = 10 * time.Minute
 )
 
-// ServeLiveFragment answers for a piece of a page that changes by itself. look renders it; the
-// channel, which may be nil, is closed at the next change.
+// ServeLiveFragment serves a page fragment that updates automatically. render returns the fragment
+// and a channel, which may be nil, that is closed at the next change.
 //
-// The script of the pages asks again and again, for HTML: a browser has six connections
-// to a box for all its tabs together, and one that is held is missed by the seventh. Whoever
-// asks for anything else gets the piece as server-sent events whenever it changes.
+// The script on the pages polls for HTML. A browser has only six connections to a box for all its
+// tabs together, so open streams would block a seventh tab. A client that accepts anything other
+// than HTML receives the fragment as a server-sent event whenever it changes.
 func (q *Request) ServeLiveFragment(render func() (string, <-chan struct{}, error)) error {
 	if q.isScriptPoll() {
 		return q.serveFragmentOnce(render)
@@ -36,8 +37,8 @@ func (q *Request) ServeLiveFragment(render func() (string, <-chan struct{}, erro
 
 func (q *Request) isScriptPoll() bool { return strings.Contains(q.R.Header.Get("Accept"), "text/html") }
 
-// RedirectScriptPoll has the script of a page that has become another one, all of it, load that one. It
-// is false for whoever listens to the pieces.
+// RedirectScriptPoll redirects the polling script to another page, for when the whole page has
+// changed. For an event stream client it does nothing and returns false.
 func (q *Request) RedirectScriptPoll(to string) bool {
 	if !q.isScriptPoll() {
 		return false
@@ -46,7 +47,7 @@ func (q *Request) RedirectScriptPoll(to string) bool {
 	return true
 }
 
-// serveFragmentOnce answers with the piece as it is now, or that it is as the browser knows it.
+// serveFragmentOnce responds with the current fragment, or with 304 if the browser already has it.
 func (q *Request) serveFragmentOnce(render func() (string, <-chan struct{}, error)) error {
 	html, _, err := render()
 	if err != nil {
@@ -60,10 +61,11 @@ func (q *Request) serveFragmentOnce(render func() (string, <-chan struct{}, erro
 		return nil
 	}
 	q.W.Header().Set("Content-Type", "text/html; charset=utf-8")
-	io.WriteString(q.W, html) // else the browser left
+	io.WriteString(q.W, html) // fails only if the browser disconnected
 	return nil
 }
 
+// streamFragment sends the fragment as a server-sent event whenever it changes.
 func (q *Request) streamFragment(render func() (string, <-chan struct{}, error)) error {
 	evicted, remove := q.liveStreams.add()
 	defer remove()
@@ -76,16 +78,16 @@ func (q *Request) streamFragment(render func() (string, <-chan struct{}, error))
 	for {
 		html, changed, err := render()
 		switch {
-		case err != nil: // the page stays as it is; the next look may succeed
+		case err != nil: // keep the page as it is; the next attempt may succeed
 			html = last
 		case html != last:
 			last = html
 			fmt.Fprintf(q.W, "data: %s\n\n", strings.ReplaceAll(html, "\n", "\ndata: "))
 		default:
-			fmt.Fprint(q.W, "event: still\ndata: here\n\n") // a page that hears nothing says so
+			fmt.Fprint(q.W, "event: still\ndata: here\n\n") // keep-alive; without it the page shows a warning
 		}
 		if out.Flush() != nil {
-			return nil // the browser left
+			return nil // the browser disconnected
 		}
 		select {
 		case <-q.R.Context().Done():
@@ -97,21 +99,21 @@ func (q *Request) streamFragment(render func() (string, <-chan struct{}, error))
 		case <-changed:
 		case <-tick.C:
 			if _, ok := q.LookupSession(q); q.User.Account != "" && !ok {
-				return nil // logged out meanwhile
+				return nil // the user has logged out
 			}
 		}
 	}
 }
 
-// streamSet are those that are open. When there are too many, the oldest ends: a phone that
-// left without a word would keep its place for minutes. The browser of one that is
-// still looked at comes again by itself.
+// streamSet tracks the open event streams. If there are too many, it closes the oldest, because a
+// phone that disconnected silently would occupy a slot for minutes. A browser that still shows the
+// page reconnects automatically.
 type streamSet struct {
 	mu   sync.Mutex // guards open
 	open []chan struct{}
 }
 
-// add counts one more; over is closed when it has to end.
+// add registers a stream. evicted is closed when the stream must end, and remove unregisters it.
 func (s *streamSet) add() (evicted <-chan struct{}, remove func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -128,7 +130,7 @@ func (s *streamSet) add() (evicted <-chan struct{}, remove func()) {
 	}
 }
 
-// OpenStreamCount is how many streams are open now.
+// OpenStreamCount returns the number of open event streams.
 func (s *Renderer) OpenStreamCount() int {
 	s.liveStreams.mu.Lock()
 	defer s.liveStreams.mu.Unlock()

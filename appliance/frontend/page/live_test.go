@@ -2,7 +2,8 @@ package page
 
 import "testing"
 
-// Rule: who left without a word keeps nobody's place: of too many streams the oldest ends.
+// When there are too many streams, the oldest is evicted, so a client that disconnected silently
+// does not block a slot.
 func TestStreamSet_EvictsOldestStream(t *testing.T) {
 	var s streamSet
 	first, removeFirst := s.add()

@@ -4,7 +4,8 @@ import (
 	"encoding/json"
 )
 
-// backgroundColour is the colour behind all pages in the light; redhen.css has the same.
+// backgroundColour is the background colour of all pages in the light theme. It must match
+// redhen.css.
 const backgroundColour = "#faf5ec"
 
 type manifestIcon struct {
@@ -14,8 +15,9 @@ type manifestIcon struct {
 	Purpose string `json:"purpose"`
 }
 
-// ServeWebAppManifest tells phones how the circle stands on their home screen: with a hen, and its name
-// (W3C Web Application Manifest). Over plain http it is a bookmark there, with the same hen.
+// ServeWebAppManifest serves the W3C Web Application Manifest, which gives the circle its name and
+// the hen icon on a phone's home screen. Over plain HTTP the result is a bookmark with the same
+// icon.
 func (q *Request) ServeWebAppManifest() error {
 	name := q.Translate("brand")
 	if r := q.Circle.Roster(); r != nil {
@@ -23,7 +25,7 @@ func (q *Request) ServeWebAppManifest() error {
 	}
 	var icons []manifestIcon
 	for _, size := range []string{"192", "512"} {
-		for _, purpose := range []string{"any", "maskable"} { // the hen stands inside of every phone's mask
+		for _, purpose := range []string{"any", "maskable"} { // the hen fits inside the icon mask of every phone
 			icons = append(icons, manifestIcon{q.assetURL("hen-" + size + ".png"), size + "x" + size, "image/png", purpose})
 		}
 	}
@@ -34,5 +36,5 @@ func (q *Request) ServeWebAppManifest() error {
 	})
 }
 
-// assetURL is the address of a file that is served for ever.
+// assetURL returns the URL of a static file, which browsers may cache forever.
 func (s *Renderer) assetURL(name string) string { return "/static/" + s.assetHash + "/" + name }

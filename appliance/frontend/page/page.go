@@ -1,6 +1,6 @@
-// Package page is what all pages of a box stand on: the frame, forms and what is wrong
-// with them, words for errors, what is kept for the next page, parts that change by
-// themselves. The nouns beside it, such as web/care, add pages.
+// Package page is the framework for all web pages of a box. It provides the page layout, forms and
+// their validation errors, user-facing error messages, flash messages, and fragments that update
+// automatically. Other packages, such as maintenanceui, add the pages themselves.
 package page
 
 import (
@@ -35,87 +35,92 @@ var embeddedFiles embed.FS
 
 type readCloser = io.ReadCloser
 
-// Config is what the pages stand on; all fields but the last are needed.
+// Config holds the dependencies of a Renderer. All fields are required, except for the last.
 type Config struct {
 	BoxID  ident.BoxID
 	Circle interface {
 		IsClaimed() bool
 		Roster() *roster.State
 	}
-	HostNames     func() []string // of this box, the best one first
+	HostNames     func() []string // host names of this box, in order of preference
 	LookupSession func(*Request) (account.Session, bool)
-	PublicDomain  func() string // the public name of the circle, empty without one
+	PublicDomain  func() string // the public domain of the circle; empty if it has none
 	Logger        *slog.Logger
-	Now           func() time.Time // for the dates on pages
-	MonotonicNow  func() time.Time // by which things in memory end
-	// Languages are those that a browser may choose from, the first for all others.
+	Now           func() time.Time // clock for the dates on pages
+	MonotonicNow  func() time.Time // clock for the expiry of in-memory entries
+	// Languages are the languages that a browser may choose from. The first is the fallback.
 	Languages []*i18n.Translator
-	// DegradedReason says why the box does nothing but show its files; nil: it does all. Templates ask by "works".
+	// DegradedReason returns the reason why the box is degraded and only shows its files. It is nil
+	// if the box is fully functional, which templates test with the "works" function.
 	DegradedReason func() degraded.Reason
 }
 
-// Renderer makes pages. It is safe for concurrent use.
+// Renderer renders web pages and serves their static files. It is safe for concurrent use.
 type Renderer struct {
 	Config
 	Flashes *FlashStore
 
 	templatesByLang map[*i18n.Translator]templateSet
-	assets          map[string][]byte        // by name
-	gzippedAssets   map[string]func() []byte // the same with gzip, but for pictures
-	assetHash       string                   // of all assets
-	savedPasswords  *FlashStore              // passwords that were typed; see typed
-	liveStreams     streamSet                // of pieces that are kept up to date
+	assets          map[string][]byte        // static files by name
+	gzippedAssets   map[string]func() []byte // gzip-compressed static files, except PNG images
+	assetHash       string                   // assetHash of all static files
+	savedPasswords  *FlashStore              // passwords from rejected forms; see savedPassword
+	liveStreams     streamSet                // event streams of live fragments
 
 	jobQueue chan func(context.Context)
 }
 
-// Page is what every page shows, and its own Body.
+// Page is the template data of a page. It has the fields that all pages share, and a page-specific
+// Body.
 type Page struct {
 	Title     string
 	ActiveTab string
 	Form      *Form
 	Body      any
-	// AutoUpdates pages change by themselves; without JavaScript they have a link that looks again.
+	// AutoUpdates marks a page that updates automatically. Without JavaScript, such a page has a
+	// reload link.
 	AutoUpdates bool
-	// Wide lets the page have more than the width of a letter.
+	// Wide lets the page be wider than the usual text column.
 	Wide bool
-	// ExtraStylesheet names a stylesheet that few pages need, beside that of all.
+	// ExtraStylesheet names an additional stylesheet that only a few pages need.
 	ExtraStylesheet string
 
-	Lang           string // set by Show, as are the others below
+	Lang           string // Render sets this field and those below
 	Circle         string
 	Who            string
-	IsFormResponse bool // it answers a form
+	IsFormResponse bool // the page responds to a form submission
 	Flash          *Flash
-	IsUnclaimed    bool // the box is not claimed
-	IsUnencrypted  bool // nothing locks what the browser sends, and it may say so
+	IsUnclaimed    bool // the box has not been claimed
+	IsUnencrypted  bool // the connection is unencrypted, and the page may warn about it
 	PublicDomain   func() string
-	// OtherLanguages are languages that somebody who is not logged in may choose.
+	// OtherLanguages are the languages that a user who is not logged in can switch to.
 	OtherLanguages []*i18n.Translator
 }
 
-// Message is a page of its own with one thing to say.
+// Message is the body of a page that shows a single message.
 type Message struct {
+	// DataLoss tells the user whether any data was lost.
 	Title, Text, DataLoss, Link, LinkText string
-	// AwaitsRestart: the box does, and the page goes on to Link when it is back.
+	// AwaitsRestart means that the box is restarting. The page follows Link when the box is back.
 	AwaitsRestart bool
 }
 
-// Flash is what just happened, for the top of the next page.
+// Flash is a message about what just happened, shown at the top of the next page.
 type Flash struct {
 	Text    string
 	IsError bool
-	// Details tell more.
+	// Details are further lines of detail.
 	Details []string
-	// Link leads on to something that may be left to do.
+	// Link leads to something that may remain to be done.
 	Link, LinkText string
-	// Undo takes it back: a form for Action with these fields.
+	// UndoAction is the URL of a form that undoes the change. UndoFields are the hidden fields of
+	// that form, and UndoLabel is the text of its button.
 	UndoAction string
 	UndoFields map[string]string
 	Label      string
 }
 
-// SetUndo gives the note a button that takes it back.
+// SetUndo adds an undo button to the message. pairs are the names and values of its form fields.
 func (n *Flash) SetUndo(action, label string, pairs ...string) {
 	n.UndoAction, n.Label, n.UndoFields = action, label, map[string]string{}
 	for i := 0; i+1 < len(pairs); i += 2 {
@@ -123,10 +128,12 @@ func (n *Flash) SetUndo(action, label string, pairs ...string) {
 	}
 }
 
-// commentLinePattern are lines of scripts and stylesheets that are for us alone: browsers get none.
+// commentLinePattern matches the comment lines of scripts and stylesheets, which are removed before
+// the files are served.
 var commentLinePattern = regexp.MustCompile(`(?m)^[ \t]*(//.*|/\*[^*]*\*/)\n`)
 
-// New reads the templates: a page is a file NAME.html, in one of the folders.
+// New returns a Renderer for the templates in folders. Each page is a file NAME.html in one of the
+// folders.
 func New(cfg Config, folders ...fs.FS) (*Renderer, error) {
 	s := &Renderer{Config: cfg, Flashes: NewFlashStore(cfg.MonotonicNow), savedPasswords: NewFlashStore(cfg.MonotonicNow), templatesByLang: map[*i18n.Translator]templateSet{}, assets: map[string][]byte{}, jobQueue: make(chan func(context.Context))}
 	files, err := embeddedFiles.ReadDir("static")
@@ -134,7 +141,7 @@ func New(cfg Config, folders ...fs.FS) (*Renderer, error) {
 		return nil, fmt.Errorf("pages: %w", err)
 	}
 	s.gzippedAssets = map[string]func() []byte{}
-	sum := sha256.New() // one for all: scripts name each other
+	sum := sha256.New() // a single hash, because scripts refer to each other
 	for _, f := range files {
 		data, err := embeddedFiles.ReadFile("static/" + f.Name())
 		if err != nil {
@@ -144,7 +151,7 @@ func New(cfg Config, folders ...fs.FS) (*Renderer, error) {
 			data = commentLinePattern.ReplaceAll(data, nil)
 			s.gzippedAssets[f.Name()] = sync.OnceValue(func() []byte { return gzipBytes(data) })
 		}
-		sum.Write(data) // it never fails
+		sum.Write(data) // never fails
 		s.assets[f.Name()] = data
 	}
 	s.assetHash = hex.EncodeToString(sum.Sum(nil)[:6])
@@ -156,11 +163,12 @@ func New(cfg Config, folders ...fs.FS) (*Renderer, error) {
 	return s, nil
 }
 
-// templateSet has the pages of one language by name. Each is read when it is first shown: it has its own
-// copy of all that pages share, and together they would be most of what an idle box has in memory.
+// templateSet holds the page templates of one language, by name. Each template is parsed on first
+// use. Every template has its own copy of the shared templates, so parsing all of them would take
+// most of the memory that an idle box uses.
 type templateSet map[string]func() (*template.Template, error)
 
-// loadTemplates finds all templates for one language.
+// loadTemplates parses the shared templates and finds all page templates for one language.
 func (s *Renderer) loadTemplates(w *i18n.Translator, folders []fs.FS) (templateSet, error) {
 	base, err := template.New("base").Funcs(s.templateFuncs(w)).ParseFS(embeddedFiles, "templates/*.html")
 	if err != nil {
@@ -183,7 +191,7 @@ func (s *Renderer) loadTemplates(w *i18n.Translator, folders []fs.FS) (templateS
 	return set, nil
 }
 
-// CheckTemplates reads every page, and returns what is wrong with any.
+// CheckTemplates parses every page template and returns all errors.
 func (s *Renderer) CheckTemplates() (err error) {
 	for _, read := range s.templatesByLang[s.Languages[0]] {
 		_, parseErr := read()
@@ -192,7 +200,7 @@ func (s *Renderer) CheckTemplates() (err error) {
 	return err
 }
 
-// executeTemplate writes a part of a page.
+// executeTemplate executes the template named part from the page with the given name.
 func (q *Request) executeTemplate(w io.Writer, name, part string, data any) error {
 	t, err := q.templatesByLang[q.Translator][name]()
 	if err != nil {
@@ -218,7 +226,7 @@ func (s *Renderer) templateFuncs(w *i18n.Translator) template.FuncMap {
 	}
 }
 
-// AssetURLs returns the addresses of the stylesheet, the scripts and the icons.
+// AssetURLs returns the URLs of the stylesheets, scripts and icons.
 func (s *Renderer) AssetURLs() (list []string) {
 	for name := range s.assets {
 		list = append(list, s.assetURL(name))
@@ -226,7 +234,8 @@ func (s *Renderer) AssetURLs() (list []string) {
 	return list
 }
 
-// Render answers with a page.
+// Render responds with the named page. If the page's form has errors, the status is 422, or 429 if
+// the user must wait.
 func (q *Request) Render(name string, p Page) error {
 	p.Lang, p.IsFormResponse = q.Translator.Lang(), q.R.Method == http.MethodPost
 	if r := q.Circle.Roster(); r != nil {
@@ -264,13 +273,14 @@ func (q *Request) Render(name string, p Page) error {
 	}
 	_, err := q.W.Write(b.Bytes())
 	if err != nil {
-		return nil // the browser left
+		return nil // the browser disconnected
 	}
 	return nil
 }
 
-// locateFormErrors renders a page to see where on it something is wrong: the first such field is
-// where the person goes on. What has no place there stands at the top.
+// locateFormErrors renders the page once, without output, to learn where the form's errors appear.
+// The first invalid field gets the focus. Errors that appear nowhere are shown at the top of the
+// page.
 func (q *Request) locateFormErrors(name string, p *Page) error {
 	if err := q.executeTemplate(io.Discard, name, "page", *p); err != nil {
 		return fmt.Errorf("page %s: %w", name, err)
@@ -282,14 +292,14 @@ func (q *Request) locateFormErrors(name string, p *Page) error {
 	return nil
 }
 
-// RenderFragment renders a piece of a page, for those that are kept up to date.
+// RenderFragment renders a fragment of a page, for use with ServeLiveFragment.
 func (q *Request) RenderFragment(name, part string, data any) (string, error) {
 	var b bytes.Buffer
 	err := q.executeTemplate(&b, name, part, data)
 	return b.String(), err
 }
 
-// RedirectFlash leads on to a page that says what happened.
+// RedirectFlash redirects to a page that shows the flash message.
 func (q *Request) RedirectFlash(to string, n Flash) {
 	sep := "?"
 	if strings.Contains(to, "?") {
@@ -298,7 +308,8 @@ func (q *Request) RedirectFlash(to string, n Flash) {
 	q.Redirect(to + sep + "m=" + q.Flashes.Put(q.User.Account, n, time.Hour))
 }
 
-// RenderError answers for an error that no form shows. A person never sees the error itself.
+// RenderError responds with an error page, for an error that no form displays. The user never sees
+// the Go error itself.
 func (q *Request) RenderError(err error) {
 	userErr := space.ExplainErrorIn(q.Translator, err)
 	if _, text, ok := FormErrorMessage(q.Translator, err); ok {
@@ -317,7 +328,7 @@ func (q *Request) RenderError(err error) {
 	}
 }
 
-// ServeStatic serves a stylesheet, a script or the icon, for ever.
+// ServeStatic serves a stylesheet, script or icon, which browsers may cache forever.
 func (s *Renderer) ServeStatic(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("name")
 	data := s.assets[name]

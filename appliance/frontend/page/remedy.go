@@ -2,10 +2,10 @@ package page
 
 import "redhen/appliance/health/status"
 
-// RemedyLink is the page on which a person does the one thing that helps against a fault.
-type RemedyLink struct{ Path, LabelKey string } // Key is that of the text on its button
+// RemedyLink links to the page on which a user can take the action that fixes a fault.
+type RemedyLink struct{ Path, LabelKey string } // LabelKey is the message key of the button label
 
-// remedyLinks are the faults that have such a page.
+// remedyLinks returns the link for each fault that has such a page.
 func remedyLinks() map[status.FaultCode]RemedyLink {
 	return map[status.FaultCode]RemedyLink{
 		status.CodeSplitBrain:          {"/circle/sides", "go.sides"},
@@ -26,7 +26,7 @@ func remedyLinks() map[status.FaultCode]RemedyLink {
 	}
 }
 
-// remedyLinkFor returns where to go about a fault, nil for those that have no page.
+// remedyLinkFor returns the link for a fault, or nil if the fault has no such page.
 func remedyLinkFor(code status.FaultCode) *RemedyLink {
 	if l, ok := remedyLinks()[code]; ok {
 		return &l

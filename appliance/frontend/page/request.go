@@ -15,24 +15,25 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// MaxFormBytes bounds the body of a form without files, in bytes.
+// MaxFormBytes is the maximum body size of a form without files.
 const MaxFormBytes = 64 << 10
 
-// Request is one request on its way to a page.
+// Request holds the state of one request for a web page.
 type Request struct {
 	*Renderer
 	W http.ResponseWriter
 	R *http.Request
-	// User is zero for somebody who is not logged in.
+	// User is the session of the logged-in user. It is zero if nobody is logged in.
 	User account.Session
-	// Translator are in the language that the person chose, else the one that the browser likes best.
+	// Translator translates into the language that the user chose, or else the browser's preferred
+	// language.
 	Translator *i18n.Translator
 }
 
-// Handler answers a request; its error is shown in words.
+// Handler serves a request. If it returns an error, the user sees an error page.
 type Handler func(*Request) error
 
-// NewRequest returns the request of somebody who is not known yet.
+// NewRequest returns a Request whose user has not been identified yet.
 func (s *Renderer) NewRequest(w http.ResponseWriter, r *http.Request) *Request {
 	q := &Request{Renderer: s, W: w, R: r}
 	q.R = r.WithContext(account.WithKnownBrowserTokens(account.WithSourceAddr(r.Context(), q.ClientAddr()), priorLoginProofs(r)))
@@ -40,14 +41,16 @@ func (s *Renderer) NewRequest(w http.ResponseWriter, r *http.Request) *Request {
 	return q
 }
 
-// SetLanguage has everything from here on be said in a language, if pages have it.
+// SetLanguage selects the language for the rest of the request. It ignores a language that the
+// pages do not support.
 func (q *Request) SetLanguage(w *i18n.Translator) {
 	if slices.Contains(q.Languages, w) {
 		q.Translator, q.R = w, q.R.WithContext(i18n.NewContext(q.R.Context(), w))
 	}
 }
 
-// SetLanguageCookie has the browser keep a language for the time when nobody is logged in; nil ends that.
+// SetLanguageCookie stores a language in the browser, to be used while nobody is logged in. A nil
+// language deletes the cookie.
 func (q *Request) SetLanguageCookie(w *i18n.Translator) {
 	c := http.Cookie{Name: i18n.LanguageCookie, Path: "/", MaxAge: -1}
 	if w != nil {
@@ -56,12 +59,12 @@ func (q *Request) SetLanguageCookie(w *i18n.Translator) {
 	cookie.Set(q.W, q.R, c)
 }
 
-// OtherLanguages are those that a page offers to whoever is not logged in.
+// OtherLanguages returns the languages that a page offers to a user who is not logged in.
 func (q *Request) OtherLanguages() []*i18n.Translator {
 	return slices.DeleteFunc(slices.Clone(q.Languages), func(w *i18n.Translator) bool { return w == q.Translator })
 }
 
-// Serve has fn answer.
+// Serve limits the size of the request body and calls fn. If fn fails, it renders an error page.
 func (q *Request) Serve(fn Handler) {
 	q.R.Body = q.limitedBody()
 	if err := fn(q); err != nil {
@@ -69,21 +72,23 @@ func (q *Request) Serve(fn Handler) {
 	}
 }
 
-// Translate returns a text of the pages; see words.Words.
+// Translate returns the message for key in the language of the request. See [i18n.Translator].
 func (q *Request) Translate(key string, args ...any) string {
 	return q.Translator.Translate(key, args...)
 }
 
-// ClientAddr is the address of whoever asks, zero when it is not known.
+// ClientAddr returns the IP address of the client, or the zero address if it is unknown.
 func (q *Request) ClientAddr() netip.Addr {
-	ap, _ := netip.ParseAddrPort(q.R.RemoteAddr) // zero is as good as unknown
+	ap, _ := netip.ParseAddrPort(q.R.RemoteAddr) // on error, the zero value means unknown
 	return ap.Addr().Unmap()
 }
 
-// PlainError answers with one sentence, to whatever sent this.
+// PlainError responds with the given status and a plain-text message, which suits any kind of
+// client.
 func (q *Request) PlainError(code int, key string) { http.Error(q.W, q.Translate(key), code) }
 
-// RenderFormError shows the form again with the sentence for err, or returns err.
+// RenderFormError attaches the message for err to the form and calls render to show the form again.
+// If err is not the user's fault, it returns err instead.
 func (q *Request) RenderFormError(f *Form, err error, render func(*Form) error, fields ...string) error {
 	if !f.SetError(err, fields...) {
 		return err
@@ -91,7 +96,7 @@ func (q *Request) RenderFormError(f *Form, err error, render func(*Form) error, 
 	return render(f)
 }
 
-// IsKeeper reports whether the person keeps a box of the circle.
+// IsKeeper reports whether the user is the keeper of any box in the circle.
 func (q *Request) IsKeeper() bool {
 	r := q.Circle.Roster()
 	if r == nil {
@@ -105,7 +110,7 @@ func (q *Request) IsKeeper() bool {
 	return false
 }
 
-// IsKeeperOfThisBox reports whether the person keeps the box that answers.
+// IsKeeperOfThisBox reports whether the user is the keeper of this box.
 func (q *Request) IsKeeperOfThisBox() bool {
 	r := q.Circle.Roster()
 	if r == nil {
@@ -115,25 +120,26 @@ func (q *Request) IsKeeperOfThisBox() bool {
 	return ok && own.Keeper == q.User.Account
 }
 
-// RenderKeepersOnly tells people without a box whom to ask.
+// RenderKeepersOnly renders a page that tells a user without a box whom to ask.
 func (q *Request) RenderKeepersOnly() error {
 	return q.Render("message", Page{Title: q.Translate("keepers.title"), ActiveTab: "circle", Body: Message{
 		Title: q.Translate("keepers.title"), Text: q.Translate("keepers.text"), Link: "/circle", LinkText: q.Translate("back.circle")}})
 }
 
-// RenderNotYourBox says whose box this is.
+// RenderNotYourBox renders a page that tells the user that this box belongs to another keeper.
 func (q *Request) RenderNotYourBox() error {
 	return q.Render("message", Page{Title: q.Translate("box.title"), ActiveTab: "me", Body: Message{
 		Title: q.Translate("box.not-yours"), Text: q.Translate("box.not-yours.text", "box", q.LocalBoxNames().Box), Link: "/me", LinkText: q.Translate("back.me")}})
 }
 
-// FormatTime tells a moment on a page.
+// FormatTime formats a time for display on a page.
 func (q *Request) FormatTime(t time.Time) string { return q.Translator.FormatRelativeTime(t, q.Now()) }
 
-// BoxNames names the box that answers; zero when it is in no circle.
+// BoxNames holds the names of a box, its house and its circle. It is zero for a box that is in no
+// circle.
 type BoxNames struct{ Circle, House, Box string }
 
-// BoxNames returns the names of the box that answers.
+// LocalBoxNames returns the names of this box, its house and its circle.
 func (q *Request) LocalBoxNames() (b BoxNames) {
 	r := q.Circle.Roster()
 	if r == nil {
@@ -144,7 +150,8 @@ func (q *Request) LocalBoxNames() (b BoxNames) {
 	return BoxNames{r.Name(), house.Name, own.Name}
 }
 
-// SafeRedirectPath lets nobody lead people away: only a path of our own, else the front page.
+// SafeRedirectPath prevents open redirects. It returns to if that is a path on this host, and "/"
+// otherwise.
 func SafeRedirectPath(to string) string {
 	if !strings.HasPrefix(to, "/") || strings.HasPrefix(to, "//") || strings.ContainsAny(to, "\\\r\n\t") {
 		return "/"
@@ -152,7 +159,9 @@ func SafeRedirectPath(to string) string {
 	return to
 }
 
-// ReturnURI is the page that was asked for, or that had the form which was sent.
+// ReturnURI returns the URI of the page to return to. That is the requested page for a GET request,
+// and otherwise the page that contained the submitted form. It returns "" if that page is not on
+// this host.
 func (q *Request) ReturnURI() string {
 	if q.R.Method == http.MethodGet {
 		return q.R.URL.RequestURI()
@@ -164,7 +173,8 @@ func (q *Request) ReturnURI() string {
 	return from.RequestURI()
 }
 
-// RedirectToLogin leads to the log-in page and back.
+// RedirectToLogin redirects to the login page, which returns to the current page afterwards. An
+// unclaimed box redirects to the claim page instead.
 func (q *Request) RedirectToLogin() {
 	if !q.Circle.IsClaimed() {
 		q.Redirect("/claim")
@@ -177,7 +187,8 @@ func (q *Request) RedirectToLogin() {
 	q.Redirect("/login" + back)
 }
 
-// JoinResolvedFlash says what became of a box that waits no more: somebody let it in already, or it left.
+// JoinResolvedFlash returns a message about a box that is no longer waiting to join. Either someone
+// has already admitted the box, or it has left.
 func (q *Request) JoinResolvedFlash(box ident.BoxID) Flash {
 	if r := q.Circle.Roster(); r != nil && r.IsActive(box) {
 		b, _ := r.Box(box)
@@ -186,10 +197,11 @@ func (q *Request) JoinResolvedFlash(box ident.BoxID) Flash {
 	return Flash{Text: q.Translate("answer.gone"), IsError: true}
 }
 
-// FullName is what friends call somebody.
+// FullName returns the name by which friends know the user of an account.
 func FullName(a circlestate.Account) string { return account.FullName(a) }
 
-// DisplayNames names accounts, those of one name with their login names; see account.DisplayNames.
+// DisplayNames returns the display name of each account. Users with the same name also get their
+// login names; see [account.DisplayNames].
 func DisplayNames(accounts []circlestate.Account) map[ident.AccountID]string {
 	return account.DisplayNames(accounts)
 }

@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// savedPassword is a password that somebody chose in a form of which something else is wrong. Nobody
-// likes to type a long one again, and no page has one in it: the box keeps it for a while, and
-// the page has a word that stands for it, which is good at the same address alone. A password
-// that proves who is at the screen is always typed anew.
+// savedPassword is a new password from a form that was rejected because of another field. Users do
+// not like to retype a long password, and pages never contain one. The box therefore keeps the
+// password for a while, and the page contains an ID for it that is valid only from the same IP
+// address. A password that authenticates the user must always be typed again.
 type savedPassword struct {
 	password   string
 	clientAddr netip.Addr
@@ -17,16 +17,18 @@ type savedPassword struct {
 
 const (
 	savedPasswordTTL = 15 * time.Minute
-	// savedPasswordFieldPrefix is before the name of a field that has such a word.
+	// savedPasswordFieldPrefix is the name prefix of a hidden field that holds the ID of a saved
+	// password.
 	savedPasswordFieldPrefix = "typed-"
 )
 
-// savePassword keeps a password and returns the word for it.
+// savePassword saves a password and returns its ID.
 func (q *Request) savePassword(password string) string {
 	return q.savedPasswords.Put("", savedPassword{password, q.ClientAddr()}, savedPasswordTTL)
 }
 
-// savePasswordOnce is savePassword once for each field, however often the page is rendered.
+// savePasswordOnce is like Request.savePassword, but saves each field only once, however often the
+// page is rendered.
 func (f *Form) savePasswordOnce(name, password string) string {
 	if f.savedPasswordIDs[name] == "" {
 		f.savedPasswordIDs[name] = f.savePassword(password)
@@ -34,7 +36,8 @@ func (f *Form) savePasswordOnce(name, password string) string {
 	return f.savedPasswordIDs[name]
 }
 
-// RestoreSavedPasswords fills in the passwords that were typed before, where nothing new was.
+// RestoreSavedPasswords fills in the saved passwords whose IDs are in values, unless the user typed
+// a new password. It modifies and returns values.
 func (q *Request) RestoreSavedPasswords(values map[string]string) map[string]string {
 	for name, id := range values {
 		field, ok := strings.CutPrefix(name, savedPasswordFieldPrefix)

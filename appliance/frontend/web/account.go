@@ -10,22 +10,23 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// accountBody is the page of one's own account.
+// accountBody is the template data of the current user's account page.
 type accountBody struct {
 	Name, Login string
 	Devices     []connectui.ConnectedClient
-	// FailedForm form has something wrong: "password" or "copies".
+	// FailedForm names the form that has an error: "password" or "copies".
 	FailedForm    string
 	Copies        int
-	CopiesOptions []int  // of copies that can be chosen
-	Box           string // the box that answers, when the person keeps it
-	// Languages can be chosen, Language is the code of the one that was.
+	CopiesOptions []int  // the numbers of copies that can be chosen
+	Box           string // the name of this box, if the user keeps it
+	// Languages lists the languages that can be chosen. Language is the code of the chosen one.
 	Languages []*i18n.Translator
 	Language  string
-	// Passkeys is where they are added, empty while the circle has no public name.
+	// Passkeys is the URL of the page for adding passkeys. It is empty while the circle has no
+	// public domain.
 	Passkeys        string
-	PasskeyCount    int  // how many the account has
-	AlertsAvailable bool // the circle can call people
+	PasskeyCount    int  // the number of passkeys that the account has
+	AlertsAvailable bool // the circle can send alerts to users
 }
 
 func (q *request) handleAccountPage() error { return q.renderAccount(q.NewForm(), "") }
@@ -72,7 +73,7 @@ func (q *request) handleChangePassword() error {
 	case err != nil:
 		return q.RenderFormError(f, err, rerender, "password")
 	}
-	// All sessions have ended, this one too.
+	// Changing the password has ended all sessions, including this one.
 	if err := q.logInWithPassword(q.User.LoginName, f.Get("password")); err != nil {
 		q.Redirect("/login")
 		return nil
@@ -81,7 +82,7 @@ func (q *request) handleChangePassword() error {
 	return nil
 }
 
-// handleLogoutElsewhere ends all sessions of the person, and gives this browser a new one.
+// handleLogoutElsewhere ends all sessions of the user, and gives this browser a new one.
 func (q *request) handleLogoutElsewhere() error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -92,7 +93,7 @@ func (q *request) handleLogoutElsewhere() error {
 		return err
 	}
 	removePasskeys := f.Get("passkeys") != ""
-	for i := 0; removePasskeys && i < len(acc.Passkeys); i++ { // first, or one could log in again meanwhile
+	for i := 0; removePasskeys && i < len(acc.Passkeys); i++ { // remove passkeys first, or one could be used to log in again meanwhile
 		if err := q.cfg.Circle.RemovePasskey(q.R.Context(), acc.ID, acc.Passkeys[i].ID); err != nil {
 			return err
 		}
@@ -116,8 +117,9 @@ func (q *request) handleLogoutElsewhere() error {
 	return nil
 }
 
-// passwordChangedFlash is the note after a new password, which apps do not notice: whoever changes it
-// because a phone is gone must hear that.
+// passwordChangedFlash returns the flash message that is shown after a password change. It warns
+// that connected apps keep working, which matters to a user who changed the password because a
+// phone was lost.
 func (q *request) passwordChangedFlash(text string) page.Flash {
 	n := page.Flash{Text: text}
 	if acc, err := q.cfg.Circle.Account(q.User.LoginName); err == nil && len(acc.AppPasswords) > 0 {

@@ -14,19 +14,22 @@ import (
 	"redhen/provision/roster"
 )
 
-// actionCard is something that a person has to do, a note of its own on their first page, with one button.
+// actionCard is a task that needs a user's attention. The home page shows each one as a card with
+// one button.
 type actionCard struct {
-	// Key is the same as long as it is the same matter, whatever the language and the day.
+	// Key identifies the issue. It does not depend on the language or the date.
 	Key                      string
 	Head, Text, Path, Button string
-	// faultCode is the kind of fault that it tells better, with a button; empty: none.
+	// faultCode is the kind of fault that this card replaces, because the card explains it better
+	// and has a button. It is empty if the card replaces no fault.
 	faultCode status.FaultCode
-	// faultSpaces are the spaces of which it tells that; none: it tells all.
+	// faultSpaces lists the spaces for which the card replaces that fault. If it is nil, the card
+	// replaces the fault for all spaces.
 	faultSpaces []string
 }
 
-// cardsAndFaults is all that whoever looks is told, on pages and in their app: what they have to do,
-// and the faults that are not said by that.
+// cardsAndFaults returns everything that is reported to the current user, both on pages and in
+// their app: the action cards, and the faults that no card replaces.
 func (q *request) cardsAndFaults(r status.Report) ([]actionCard, []status.Fault) {
 	cards := q.actionCards(r)
 	return cards, slices.DeleteFunc(r.VisibleFaultsFor(q.User.LoginName, q.IsKeeper()), func(f status.Fault) bool {
@@ -34,11 +37,12 @@ func (q *request) cardsAndFaults(r status.Report) ([]actionCard, []status.Fault)
 	})
 }
 
+// coversFault reports whether the card replaces the fault f.
 func (d actionCard) coversFault(f status.Fault) bool {
 	return d.faultCode == f.Code && (d.faultSpaces == nil || !slices.ContainsFunc(f.Spaces, func(name string) bool { return !slices.Contains(d.faultSpaces, name) }))
 }
 
-// actionCards lists what whoever looks has to do.
+// actionCards returns the action cards of the current user.
 func (q *request) actionCards(r status.Report) (list []actionCard) {
 	if list = q.splitCards(); q.isOutOfCircle() {
 		return list
@@ -72,7 +76,8 @@ func (q *request) actionCards(r status.Report) (list []actionCard) {
 	return list
 }
 
-// mailErrorCard tells of mail that cannot be sent, or of a mailbox whose password is known outside.
+// mailErrorCard returns a card if mail cannot be sent, or if the mailbox's password is known
+// outside the circle.
 func (q *request) mailErrorCard() (d actionCard, ok bool) {
 	if q.cfg.Alerts != nil {
 		d.Head, d.Text, ok = alertui.DescribeMailProblem(q.Request, q.cfg.Alerts)
@@ -81,7 +86,7 @@ func (q *request) mailErrorCard() (d actionCard, ok bool) {
 	return d, ok
 }
 
-// joinRequestCards are the boxes that ask to join, or to come home.
+// joinRequestCards returns a card for each box that asks to join or to rejoin the circle.
 func (q *request) joinRequestCards() (list []actionCard) {
 	buttonText := q.Translate("home.waiting.link")
 	for _, p := range q.cfg.Inviter.PendingJoins() {
@@ -91,7 +96,7 @@ func (q *request) joinRequestCards() (list []actionCard) {
 	}
 	for _, b := range q.cfg.Rejoins.PendingRequests() {
 		if b.TooOld {
-			continue // nothing to answer yet; the report tells of it
+			continue // there is nothing to approve yet; the status report mentions the box
 		}
 		list = append(list, actionCard{Key: "returns " + string(b.Box), Path: "/circle/home", Button: buttonText, faultCode: status.CodeRejoinRequested,
 			Head: q.Translate("returns.head", "box", b.Name), Text: q.Translate("returns.text", "box", b.Name, "house", b.House)})
@@ -99,11 +104,13 @@ func (q *request) joinRequestCards() (list []actionCard) {
 	return list
 }
 
+// isAskedToSign reports whether the petition asks the given user for a signature.
 func isAskedToSign(p status.Petition, who ident.AccountID) bool {
 	return slices.ContainsFunc(p.PendingSigners, func(a status.User) bool { return a.ID == who })
 }
 
-// petitionCard asks a keeper whether a box is gone, as others said.
+// petitionCard returns a card that asks a keeper to confirm that a box is lost or stolen, as other
+// keepers have declared.
 func (q *request) petitionCard(p status.Petition) actionCard {
 	place := q.Translator.FormatPlace(p.Box, p.House)
 	titleKey, textKey := "deed.gone", "deed.gone.said"
@@ -119,7 +126,8 @@ func (q *request) petitionCard(p status.Petition) actionCard {
 		Path: "/circle/gone?box=" + url.QueryEscape(string(p.ID)), Button: q.Translate("deed.answer"), faultCode: status.CodePetitionPending}
 }
 
-// lostBoxCard tells somebody who kept a box, of which nothing is heard any more, how to get a new one.
+// lostBoxCard returns a card that explains how to get a new box, for a keeper whose boxes are all
+// lost or have not been heard from for a while.
 func (q *request) lostBoxCard(r status.Report) (d actionCard, ok bool) {
 	circle := q.Circle.Roster()
 	for _, b := range circle.Boxes() {
@@ -130,14 +138,14 @@ func (q *request) lostBoxCard(r status.Report) (d actionCard, ok bool) {
 		place := q.Translator.FormatPlace(b.Name, house.Name)
 		switch {
 		case b.Status == roster.StatusActive && !r.IsBoxOffline(b.ID):
-			return d, false // there is one that runs
+			return d, false // the user still has a running box
 		case b.Status == roster.StatusActive:
 			ok = true
 			d = actionCard{Key: "silent " + string(b.ID), Head: q.Translate("deed.silent", "place", place), Text: q.Translate("deed.silent.text")}
 		case !ok && (b.Status == roster.StatusLost || b.Status == roster.StatusStolen):
 			ok = true
 			d = actionCard{Key: "burnt " + string(b.ID), Head: q.Translate("deed.burnt.plain", "place", place), Text: q.Translate("deed.burnt.text")}
-			if own, _ := r.SpaceByName(q.User.LoginName); len(own.Houses) > 0 { // a house that answers has all of them
+			if own, _ := r.SpaceByName(q.User.LoginName); len(own.Houses) > 0 { // a reachable house has all of the user's files
 				d.Head = q.Translate("deed.burnt", "place", place)
 			}
 		}

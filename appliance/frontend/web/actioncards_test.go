@@ -7,7 +7,7 @@ import (
 	"redhen/appliance/circle"
 )
 
-// assertNotContains checks that a page has none of some texts.
+// assertNotContains checks that a page contains none of the texts.
 func assertNotContains(t *testing.T, body string, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
@@ -17,8 +17,9 @@ func assertNotContains(t *testing.T, body string, texts ...string) {
 	}
 }
 
-// TestActionCards_AfterBoxIsLost: the second keeper reads who said so first and has the button, and whoever
-// lost a box reads how to get a new one; nobody else is asked.
+// TestActionCards_AfterBoxIsLost checks the cards after a box is lost. The second keeper sees who
+// declared the loss first, and gets a button to confirm it. The keeper of the lost box sees how to
+// get a new one. Nobody else is asked.
 func TestActionCards_AfterBoxIsLost(t *testing.T) {
 	w := newTestEnv(t)
 	w.createCircle()
@@ -54,7 +55,8 @@ func TestActionCards_AfterBoxIsLost(t *testing.T) {
 	assertNotContains(t, body, "stolen?", "/circle/new")
 }
 
-// TestHome_NeverAsksNonKeeperToInviteBox, whatever happens.
+// TestHome_NeverAsksNonKeeperToInviteBox checks that a user who keeps no box is never asked to
+// invite one, whatever the state of the circle.
 func TestHome_NeverAsksNonKeeperToInviteBox(t *testing.T) {
 	w := newTestEnv(t)
 	w.createCircle()

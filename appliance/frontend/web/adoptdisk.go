@@ -8,20 +8,20 @@ import (
 	"redhen/images/disk/flash"
 )
 
-// adoptDiskBody is what the page about disks with the data of a box shows.
+// adoptDiskBody is the template data of the page that lists disks with the data of a box.
 type adoptDiskBody struct {
 	NeedsCode bool
 	Disks     []adoptableDisk
 }
 
-// adoptableDisk is one of them. Two may have one name and one size.
+// adoptableDisk is one disk on that page. Two disks may have the same name and size.
 type adoptableDisk struct {
 	datadisk.Candidate
-	Used string // until when, and for how much; empty: not known
+	Used string // says when the disk was last used and how much it holds; empty if unknown
 }
 
-// adoptableDisks lists the disks that this box may go on with: a fresh one, since what its card
-// has goes.
+// adoptableDisks lists the disks whose data this box may adopt. Only an unclaimed box may adopt a
+// disk, because the data on its SD card is discarded.
 func (q *request) adoptableDisks() []datadisk.Candidate {
 	if q.cfg.DiskAdopter == nil || q.cfg.Circle.IsClaimed() {
 		return nil
@@ -51,7 +51,8 @@ func (q *request) renderAdoptDisk(f *page.Form) error {
 	return q.Render("found", page.Page{Title: q.Translate("found.title"), Form: f, Body: adoptDiskBody{q.cfg.ClaimGuard.NeedsCode(q.ClientAddr()), disks}})
 }
 
-// handleAdoptDisk has the box be the one whose data a disk has. Whoever may claim the box may do it.
+// handleAdoptDisk makes this box continue as the box whose data is on the chosen disk. Anyone who
+// may claim the box may do this.
 func (q *request) handleAdoptDisk() error {
 	if q.cfg.Circle.IsClaimed() {
 		return q.renderAlreadyClaimed()

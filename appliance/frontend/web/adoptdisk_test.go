@@ -10,7 +10,7 @@ import (
 	"redhen/images/disk/flash"
 )
 
-// fakeDiskAdopter are disks with the data of a box.
+// fakeDiskAdopter fakes the disks that hold the data of a box.
 type fakeDiskAdopter struct {
 	disks         []datadisk.Candidate
 	adoptedDevice string
@@ -26,8 +26,8 @@ func (d *fakeDiskAdopter) AdoptDisk(device string) (datadisk.Candidate, error) {
 	return d.disks[0], d.adoptErr
 }
 
-// TestAdoptDisk_RequiresUnclaimedBoxAndCode: to whoever may claim it, and only while it belongs
-// to nobody.
+// TestAdoptDisk_RequiresUnclaimedBoxAndCode checks that a disk can be adopted only by a client that
+// may claim the box, and only while the box is unclaimed.
 func TestAdoptDisk_RequiresUnclaimedBoxAndCode(t *testing.T) {
 	disks := &fakeDiskAdopter{}
 	w := newTestEnvWith(t, func(c *Config) { c.DiskAdopter = disks })
@@ -45,7 +45,7 @@ func TestAdoptDisk_RequiresUnclaimedBoxAndCode(t *testing.T) {
 	disks.disks = append(disks.disks, twin)
 	body, _ = b.get("/found")
 	assertContains(t, body, "More than one disk", "It holds 5.0 GB, and was last used on 1 March 2026.")
-	r := httptest.NewRequest("POST", "/found", strings.NewReader("disk=/dev/sda&code=guess")) // from afar
+	r := httptest.NewRequest("POST", "/found", strings.NewReader("disk=/dev/sda&code=guess")) // from outside the home network
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	r.Header.Set("Origin", "http://"+b.host)
 	body = b.readBody(b.do(r))

@@ -13,28 +13,29 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// pendingLogin is somebody who just got an account at this box, or gave it another name, and
-// whose browser does not know them at the box's own name yet. A browser follows no form to
-// another host name, and keeps a cookie for the one that set it: so there is a page to read,
-// with a link that lets them in.
+// pendingLogin is a user who has just got an account at this box, or has just renamed the box, and
+// whose browser has no session for the box's own host name yet. A browser does not follow a form's
+// redirect to another host name, and it keeps a cookie only for the host that set it. The user is
+// therefore shown a greeting page with a one-time link that logs them in.
 type pendingLogin struct {
 	login, fullName string
-	clientAddr      netip.Addr // of their browser
-	expires         time.Time  // it lets in until then; it greets for longer
-	used            bool       // it has let them in
+	clientAddr      netip.Addr // address of the user's browser
+	expires         time.Time  // the link logs in until then; the greeting page lasts longer
+	used            bool       // the link has logged the user in
 }
 
 const (
-	// autoLoginTTL is how long the link lets somebody in, from when it can.
+	// autoLoginTTL is how long a login link works, counted from when it is registered.
 	autoLoginTTL = 15 * time.Minute
-	// greetingTTL is how long after that the page can be loaded again.
+	// greetingTTL is how long the greeting page can still be reloaded after its link has expired.
 	greetingTTL = 12 * time.Hour
-	// maxPendingLogins bounds how many are remembered.
+	// maxPendingLogins limits the number of entries in a pendingLoginStore.
 	maxPendingLogins = 100
 )
 
-// pendingLoginStore are the people who arrived lately, in memory. A code has 128 random bits; what it
-// opens is opened once, and from the address alone at which they proved who they are.
+// pendingLoginStore holds the recent pending logins in memory, keyed by a code of 128 random bits.
+// A code logs in only once. It does so without confirmation only from the address at which the user
+// authenticated.
 type pendingLoginStore struct {
 	now func() time.Time
 
@@ -46,7 +47,8 @@ func newPendingLoginStore(now func() time.Time) *pendingLoginStore {
 	return &pendingLoginStore{now: now, byCode: map[string]pendingLogin{}}
 }
 
-// add notes somebody under a code that was drawn for them; their time begins now.
+// add registers a pending login under a code that was generated for it, and starts its lifetime. It
+// drops expired entries, and the oldest entry if the store is full.
 func (s *pendingLoginStore) add(code string, a pendingLogin) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -65,7 +67,7 @@ func (s *pendingLoginStore) add(code string, a pendingLogin) {
 	s.byCode[code] = a
 }
 
-// lookup returns who arrives with a code, without using it up.
+// lookup returns the pending login for a code without using the code up.
 func (s *pendingLoginStore) lookup(code string) (a pendingLogin, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -73,7 +75,7 @@ func (s *pendingLoginStore) lookup(code string) (a pendingLogin, ok bool) {
 	return a, ok && !s.now().After(a.expires.Add(greetingTTL))
 }
 
-// consume reports whether a code lets somebody in now; it does not again.
+// consume uses a code up. It reports whether the code was unused and has not expired.
 func (s *pendingLoginStore) consume(code string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -86,9 +88,10 @@ func (s *pendingLoginStore) consume(code string) bool {
 	return true
 }
 
-// logInNewUser logs somebody in who just got an account, and shows the front page. At
-// redhen.local, where nobody is logged in, they are greeted, and led on; so are those on the
-// network that a fresh box opens itself, who next choose its Wi-Fi.
+// logInNewUser logs in a user who has just got an account, and redirects to the home page. At
+// redhen.local, where there are no sessions, the user gets a greeting page with a login link
+// instead. A user on the setup hotspot of an unclaimed box gets a greeting page that leads to the
+// Wi-Fi settings.
 func (q *request) logInNewUser(p circle.UserDetails) error {
 	p = q.withAccountNames(p)
 	if q.cfg.Wifi != nil && q.cfg.Wifi.IsHotspotRequest(q.R) {
@@ -110,7 +113,8 @@ func (q *request) logInNewUser(p circle.UserDetails) error {
 	return nil
 }
 
-// withAccountNames gives a person the names of their account, which may be older than what they typed.
+// withAccountNames replaces the login and the full name in p with those of the account, which may
+// have existed before the user filled in the form.
 func (s *Server) withAccountNames(p circle.UserDetails) circle.UserDetails {
 	if acc, err := s.cfg.Circle.Account(p.Login); err == nil {
 		p.Login, p.FullName = acc.Name, page.FullName(acc)
@@ -118,8 +122,9 @@ func (s *Server) withAccountNames(p circle.UserDetails) circle.UserDetails {
 	return p
 }
 
-// handleResubmittedSetup greets those again who press a button twice, or send the same form once
-// more: it said who they are, and their password is right.
+// handleResubmittedSetup handles a setup form that was submitted twice, for example by a double
+// click. If the form names a user and has the right password, the user is logged in and greeted
+// again. The result reports whether that happened.
 func (q *request) handleResubmittedSetup(f *page.Form) bool {
 	p, ok := q.parseUser(f)
 	if !ok || q.logInWithPassword(p.Login, p.Password) != nil {
@@ -128,7 +133,8 @@ func (q *request) handleResubmittedSetup(f *page.Form) bool {
 	return q.logInNewUser(p) == nil
 }
 
-// respondToLateClaim answers a form for a box that is taken by now, if not by its sender.
+// respondToLateClaim responds to a setup form for a box that has been claimed in the meantime. It
+// says that the box is taken, unless the sender has an account and submitted the form twice.
 func (q *request) respondToLateClaim(f *page.Form) error {
 	if q.handleResubmittedSetup(f) {
 		return nil
@@ -136,20 +142,22 @@ func (q *request) respondToLateClaim(f *page.Form) error {
 	return q.renderAlreadyClaimed()
 }
 
-// greetingBody is what somebody reads who arrives: their name for logging in, and the way.
+// greetingBody is the template data of the greeting for a new user. It has the user's login name
+// and the way to the box.
 type greetingBody struct {
 	page.BoxNames
 	Name, Login string
-	Home, Host  string // the link that lets them in, and the box's own name
-	Wifi        bool   // they are on the box's own network, where only its Wi-Fi is chosen
-	// IPLoginURL is the same link by the number of the box, Address how that is written; may be empty.
+	Home, Host  string // the one-time login link, and the box's own host name
+	Wifi        bool   // the user is on the setup hotspot, which only offers the Wi-Fi settings
+	// IPLoginURL is the same login link with the IP address of the box. [greetingBody.Address] is
+	// that IP address for display. Both may be empty.
 	IPLoginURL, Address string
 }
 
-// ownHostName is what people type into a browser at home.
+// ownHostName returns the host name that users type into a browser on the home network.
 func (q *request) ownHostName() string { return strings.TrimPrefix(q.BoxBaseURL(q.R), "http://") }
 
-// greetingFor is the greeting for a code.
+// greetingFor returns the greeting for a code, or false if the code is unknown or too old.
 func (q *request) greetingFor(code string) (g greetingBody, ok bool) {
 	a, ok := q.pendingLogins.lookup(code)
 	if !ok {
@@ -165,7 +173,8 @@ func (q *request) greetingFor(code string) (g greetingBody, ok bool) {
 	return g, true
 }
 
-// handleAutoLoginPage greets at redhen.local; elsewhere it lets in.
+// handleAutoLoginPage shows the greeting at redhen.local. At any other host name it logs the user
+// in.
 func (q *request) handleAutoLoginPage() error {
 	code := q.R.PathValue("code")
 	if page.NormalizeHost(q.R.Host) == page.SharedHostName {
@@ -179,18 +188,19 @@ func (q *request) handleAutoLoginPage() error {
 	a, ok := q.pendingLogins.lookup(code)
 	switch {
 	case q.R.Method != http.MethodGet || isPrefetch(q.R):
-		q.W.WriteHeader(http.StatusServiceUnavailable) // whoever only looks uses nothing up
+		q.W.WriteHeader(http.StatusServiceUnavailable) // HEAD and prefetch requests must not use up the code
 		return nil
-	case ok && q.User.LoginName == a.login: // back again, or pressed twice
+	case ok && q.User.LoginName == a.login: // the user went back, or clicked twice
 		q.Redirect("/")
 		return nil
-	case ok && !a.used && (a.clientAddr != q.ClientAddr() || q.User.Account != "" || q.R.TLS != nil): // there, a site may have led them here
+	case ok && !a.used && (a.clientAddr != q.ClientAddr() || q.User.Account != "" || q.R.TLS != nil): // over HTTPS, a hosted site may have sent the user here
 		return q.renderAutoLoginConfirm(code, a)
 	}
 	return q.redeemAutoLogin(code)
 }
 
-// isPrefetch reports whether a browser loads a page that nobody has asked for yet.
+// isPrefetch reports whether a browser is loading the page speculatively, before the user has asked
+// for it.
 func isPrefetch(r *http.Request) bool {
 	for _, h := range []string{"Sec-Purpose", "Purpose", "X-Purpose", "X-Moz"} {
 		if r.Header.Get(h) != "" {
@@ -200,8 +210,9 @@ func isPrefetch(r *http.Request) bool {
 	return false
 }
 
-// renderAutoLoginConfirm asks first, as for a link from somebody else: this is not the address at which
-// the account was made, or somebody else is logged in here.
+// renderAutoLoginConfirm asks for confirmation before logging in, as for a link from another user.
+// It is used when the request comes from a different address than the one that created the account,
+// when another user is logged in, or over HTTPS.
 func (q *request) renderAutoLoginConfirm(code string, a pendingLogin) error {
 	name := a.fullName
 	if acc, err := q.cfg.Circle.Account(a.login); err == nil {
@@ -210,7 +221,8 @@ func (q *request) renderAutoLoginConfirm(code string, a pendingLogin) error {
 	return q.Render("arrive-ask", page.Page{Title: q.Translate("enter.title"), Body: codeLoginBody{BoxNames: q.LocalBoxNames(), Code: code, Name: name}})
 }
 
-// connectApp logs in whoever a code is for. Once it is used up they log in with their password.
+// redeemAutoLogin logs in the user that a code belongs to. If the code is used up or has expired,
+// it redirects to the password login.
 func (q *request) redeemAutoLogin(code string) error {
 	a, ok := q.pendingLogins.lookup(code)
 	acc, err := q.cfg.Circle.Account(a.login)

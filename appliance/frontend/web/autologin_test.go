@@ -14,14 +14,15 @@ import (
 	"redhen/provision/pair"
 )
 
-// browserAtSharedName is somebody's browser at redhen.local.
+// browserAtSharedName returns a browser on the home network that is at redhen.local.
 func (w *testEnv) browserAtSharedName() *testBrowser {
 	b := w.newBrowser()
 	b.host, b.remoteAddr = "redhen.local", homeClientAddr
 	return b
 }
 
-// extractAutoLoginLink is the link of a greeting, which leads to the box's own name.
+// extractAutoLoginLink extracts the auto-login link from a greeting page. The link leads to the
+// box's own host name.
 func extractAutoLoginLink(t *testing.T, body string) string {
 	t.Helper()
 	m := regexp.MustCompile(`class="button" href="(http://mill-lane\.local/arrive/[A-Z2-7]+)"`).FindStringSubmatch(body)
@@ -31,8 +32,8 @@ func extractAutoLoginLink(t *testing.T, body string) string {
 	return m[1]
 }
 
-// TestAutoLogin_LogsInAfterSetup: from redhen.local one press leads into the box at its own
-// name, whether a circle is begun, a gift is taken, or the box has joined one.
+// TestAutoLogin_LogsInAfterSetup checks that one click leads from redhen.local to a session at the
+// box's own host name. It covers creating a circle, receiving a gift, and joining a circle.
 func TestAutoLogin_LogsInAfterSetup(t *testing.T) {
 	for name, setUp := range map[string]func(*testing.T) (*testEnv, *testBrowser, string){
 		"begin": func(t *testing.T) (*testEnv, *testBrowser, string) {
@@ -58,7 +59,7 @@ func TestAutoLogin_LogsInAfterSetup(t *testing.T) {
 			if body, _ := w.newBrowser().get("/joining"); strings.Contains(body, "/arrive/") {
 				t.Error("whoever opens the page of somebody’s joining is let in as them")
 			}
-			body, _ := b.get(b.path) // loaded again
+			body, _ := b.get(b.path) // reload the page
 			return w, b, body
 		},
 	} {
@@ -80,8 +81,9 @@ func TestAutoLogin_LogsInAfterSetup(t *testing.T) {
 	}
 }
 
-// TestAutoLogin_WorksOnlyOnce: and for nobody but the browser that made it. What only looks at the
-// link uses nothing up; whoever presses it again is in.
+// TestAutoLogin_WorksOnlyOnce checks that the link logs in once, and without confirmation only in
+// the browser that created it. HEAD and prefetch requests do not use it up, and a second click
+// leaves the user logged in.
 func TestAutoLogin_WorksOnlyOnce(t *testing.T) {
 	w := newTestEnv(t)
 	b := w.browserAtSharedName()
@@ -123,7 +125,8 @@ func TestAutoLogin_WorksOnlyOnce(t *testing.T) {
 	assertContains(t, body, "The box of this house")
 }
 
-// TestAutoLogin_Expires after some minutes; then the page for logging in knows the name.
+// TestAutoLogin_Expires checks that the link expires after some minutes. It then leads to the login
+// page, with the login name filled in.
 func TestAutoLogin_Expires(t *testing.T) {
 	w := newTestEnv(t)
 	b := w.browserAtSharedName()
@@ -133,8 +136,8 @@ func TestAutoLogin_Expires(t *testing.T) {
 	assertContains(t, body, `value="ada.brown"`, `action="/login"`)
 }
 
-// TestClaim_DoubleSubmitGreetsAgain: whoever presses a button twice is greeted, and not told that the box is
-// taken; anybody else is.
+// TestClaim_DoubleSubmitGreetsAgain checks that a user who submits the claim form twice is greeted
+// again. Anyone else is told that the box is taken.
 func TestClaim_DoubleSubmitGreetsAgain(t *testing.T) {
 	w := newTestEnv(t)
 	form := []string{"circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword}
@@ -148,7 +151,8 @@ func TestClaim_DoubleSubmitGreetsAgain(t *testing.T) {
 	assertContains(t, body, "This box is taken.")
 }
 
-// TestForms_NeverRedirectToAnotherHost: where a form has to, a page does.
+// TestForms_NeverRedirectToAnotherHost checks that a form whose result is at another host name
+// responds with a page that links there, rather than with a redirect.
 func TestForms_NeverRedirectToAnotherHost(t *testing.T) {
 	w := newTestEnv(t)
 	if err := w.Create(t.Context(), "Riverside", circle.BoxLocation{House: "Mill Lane", Box: "Mabel"}, circle.UserDetails{Login: "ada", FullName: "Ada Brown", Password: testPassword}); err != nil {
@@ -174,8 +178,9 @@ func TestPendingLoginStore_IsBounded(t *testing.T) {
 	}
 }
 
-// TestClaim_OnSetupHotspotLeadsToWifiPage is told their name, too, and goes on to the Wi-Fi:
-// nothing else is reached there.
+// TestClaim_OnSetupHotspotLeadsToWifiPage checks that a user who claims a box on its setup hotspot
+// is told their login name and sent on to the Wi-Fi settings. Nothing else is reachable on that
+// network.
 func TestClaim_OnSetupHotspotLeadsToWifiPage(t *testing.T) {
 	w, a := newEnvWithWifi(t)
 	a.onSetupHotspot = true

@@ -17,29 +17,29 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// boxSettingsBody is the page of a keeper's own box.
+// boxSettingsBody is the template data of the settings page of a keeper's own box.
 type boxSettingsBody struct {
 	page.BoxNames
-	ActionCards        []actionCard // about who keeps it
-	Used, QuotaGB      string       // Given is in gigabytes, empty for no limit
+	ActionCards        []actionCard // action cards about the handover of the box
+	Used, QuotaGB      string       // bytes in use, and the storage quota in gigabytes (empty for no limit)
 	Known              bool
-	QuotaUsage         string // how what is given is used
-	QuotaNeedsConfirm  bool   // the figure waits for the keeper's yes
-	UploadLimitMbps    string // in megabits a second, empty for no limit
-	From, To           string // when the limit holds, "08:00"; both empty: always
-	VisitorUsage       string // what they got of the line
-	VisitorLimitNotice string // says that they have had all, if so
-	Wifi               bool   // it has a radio
+	QuotaUsage         string // describes how the storage quota is used
+	QuotaNeedsConfirm  bool   // the quota needs the keeper's confirmation
+	UploadLimitMbps    string // upload limit in Mbit/s; empty for no limit
+	From, To           string // hours of the upload limit, such as "08:00"; both empty means always
+	VisitorUsage       string // describes how much bandwidth visitors have used
+	VisitorLimitNotice string // says that visitors have used up their allowance; otherwise empty
+	Wifi               bool   // the box has a Wi-Fi adapter
 	People             []hostedUserRow
-	CustomBoxName      string // of the box, empty when it is called as its house
-	Naming             bool   // the form is that of the names
+	CustomBoxName      string // name of the box; empty if it equals the name of the house
+	Naming             bool   // the submitted form is the rename form
 }
 
-// hostedUserRow is somebody whose files the box holds, or does not.
+// hostedUserRow is a user in the list of those whose files the box stores or refuses to store.
 type hostedUserRow struct {
 	Login, Name string
 	Refused     bool
-	Warning     string // where one house keeps them, or would without this box
+	Warning     string // set if only one house stores the files, or would without this box
 }
 
 func (q *request) handleBoxSettingsPage() error { return q.renderBoxSettings(q.NewForm()) }
@@ -70,12 +70,12 @@ func (q *request) renderBoxSettings(f *page.Form) error {
 		body.From, body.To = formatTimeOfDay(settings.UploadLimitStart), formatTimeOfDay(settings.UploadLimitEnd)
 	}
 	body.VisitorUsage, body.VisitorLimitNotice = q.visitorBandwidthText()
-	r, _ := q.cfg.Status.Report(q.R.Context()) // an empty one tells nothing
+	r, _ := q.cfg.Status.Report(q.R.Context()) // on error, the empty report just shows nothing
 	names := page.DisplayNames(accounts)
 	for _, a := range accounts {
 		if a.ID != q.User.Account {
 			refused := slices.Contains(settings.RefusedAccounts, a.ID)
-			if f.Failed() && !body.Naming { // as it was ticked
+			if f.Failed() && !body.Naming { // keep the checkboxes as they were submitted
 				refused = !slices.Contains(q.R.Form["hold"], a.Name)
 			}
 			body.People = append(body.People, hostedUserRow{a.Name, names[a.ID], refused, cmp.Or(evictionui.DescribeUserEvictions(q.Request, r, a.ID), q.lastCopyWarning(r, a.Name))})
@@ -87,7 +87,8 @@ func (q *request) renderBoxSettings(f *page.Form) error {
 	return q.Render("mybox", page.Page{Title: q.Translate("box.title"), ActiveTab: "me", Form: f, Body: body})
 }
 
-// handleSaveBoxSettings notes what the keeper decided: room, and whose files are not held.
+// handleSaveBoxSettings stores the keeper's settings: the storage quota, the upload limit, and the
+// users whose files the box refuses to store.
 func (q *request) handleSaveBoxSettings() error {
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()
@@ -127,7 +128,8 @@ func (q *request) handleSaveBoxSettings() error {
 	return nil
 }
 
-// lastCopyWarning says what hangs on the tick beside a person.
+// lastCopyWarning returns the warning shown next to a user's checkbox if only one house stores
+// their files, or would without this box.
 func (q *request) lastCopyWarning(r status.Report, login string) string {
 	switch s, _ := r.SpaceByName(login); {
 	case s.LastHouse != "":
@@ -138,10 +140,11 @@ func (q *request) lastCopyWarning(r status.Report, login string) string {
 	return ""
 }
 
-// settingsSavedFlash says that a keeper's word is noted, and what others lack by it.
+// settingsSavedFlash returns the flash message that confirms the saved settings. It lists the
+// copies that other users lose as a result.
 func (q *request) settingsSavedFlash() page.Flash {
 	n := page.Flash{Text: q.Translate("box.done")}
-	r, _ := q.cfg.Status.Report(q.R.Context()) // an empty one tells nothing
+	r, _ := q.cfg.Status.Report(q.R.Context()) // on error, the empty report just shows nothing
 	refusedHere := func(name string) bool {
 		s, _ := r.SpaceByName(name)
 		return slices.Contains(s.UnwillingHouses, r.House)
@@ -157,7 +160,8 @@ func (q *request) settingsSavedFlash() page.Flash {
 	return n
 }
 
-// uncheckedAccounts are the accounts whose names were not ticked, but for the keeper's own.
+// uncheckedAccounts returns the accounts whose login names are not in checked, except for the
+// keeper's own.
 func (q *request) uncheckedAccounts(checked []string) (list []ident.AccountID, err error) {
 	accounts, err := q.cfg.Circle.Accounts()
 	for _, a := range accounts {
@@ -168,13 +172,15 @@ func (q *request) uncheckedAccounts(checked []string) (list []ident.AccountID, e
 	return list, err
 }
 
-// kilobytesPerMegabit is how many units of 1,000 bytes are in one.
+// kilobytesPerMegabit is the number of kilobytes (1,000 bytes) in one megabit.
 const kilobytesPerMegabit = 125
 
-// minUploadMbps is the least that a box gives of its uplink: with less, no picture arrives.
-const minUploadMbps = 0.1 // megabits a second
+// minUploadMbps is the lowest upload limit that a keeper can set. With less bandwidth, not even a
+// photo would get through.
+const minUploadMbps = 0.1 // in Mbit/s
 
-// parseUploadLimit reads megabits a second; nothing, or 0, is no limit.
+// parseUploadLimit parses a limit in Mbit/s and returns it in kilobytes per second. An empty string
+// or "0" means no limit.
 func parseUploadLimit(s string) (kbps int64, ok bool) {
 	if s == "" || s == "0" {
 		return 0, true
@@ -186,7 +192,8 @@ func parseUploadLimit(s string) (kbps int64, ok bool) {
 	return int64(n * kilobytesPerMegabit), true
 }
 
-// parseTimeRange reads from when to when, in minutes after midnight; two of nothing are always.
+// parseTimeRange parses two times of day into minutes after midnight. Two empty strings mean the
+// whole day.
 func parseTimeRange(from, to string) (a, b int, ok bool) {
 	if from == "" && to == "" {
 		return 0, 0, true
@@ -201,10 +208,10 @@ func parseTimeRange(from, to string) (a, b int, ok bool) {
 	return a, b, err[0] == nil && err[1] == nil
 }
 
-// formatTimeOfDay writes minutes after midnight.
+// formatTimeOfDay formats minutes after midnight as HH:MM.
 func formatTimeOfDay(minutes int) string { return fmt.Sprintf("%02d:%02d", minutes/60, minutes%60) }
 
-// handleSetCopies says in how many houses a person wants their files.
+// handleSetCopies sets the number of houses in which the user wants their files to be stored.
 func (q *request) handleSetCopies() error {
 	f, err := q.ParseForm()
 	if err != nil {

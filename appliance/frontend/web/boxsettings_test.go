@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// TestBoxSettings_SaveUploadLimit: how much of it the box may use, and when, is noted as the keeper
-// says it, and shown again.
+// TestBoxSettings_SaveUploadLimit checks that the upload limit and its hours are stored as the
+// keeper entered them, and are shown again.
 func TestBoxSettings_SaveUploadLimit(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	body, _ := b.post("/box", "hold", "ben", "upload", "2,5", "from", "22:30", "until", "06:00")

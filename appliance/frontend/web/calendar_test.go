@@ -16,7 +16,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// buildICalendar is a calendar; each event is its title and then its lines, with | between them.
+// buildICalendar returns an iCalendar file. Each event is given as its title followed by its
+// content lines, separated by "|".
 func buildICalendar(events ...string) string {
 	var b strings.Builder
 	for i, e := range events {
@@ -25,6 +26,8 @@ func buildICalendar(events ...string) string {
 	return "BEGIN:VCALENDAR\nVERSION:2.0\n" + b.String() + "END:VCALENDAR\n"
 }
 
+// buildVCards returns a vCard file. Each card is given as its full name followed by its content
+// lines, separated by "|".
 func buildVCards(cards ...string) string {
 	var b strings.Builder
 	for _, c := range cards {
@@ -33,6 +36,8 @@ func buildVCards(cards ...string) string {
 	return b.String()
 }
 
+// importOrganizerFile uploads a file to the import page for calendars and contacts, and returns the
+// resulting page.
 func (b *testBrowser) importOrganizerFile(file string) string {
 	body, _ := b.upload("/import", "export", "export", file)
 	return body
@@ -40,7 +45,7 @@ func (b *testBrowser) importOrganizerFile(file string) string {
 
 var weekEventPattern = regexp.MustCompile(`datetime="\d+-\d+-(\d+)"|class="time">([^<]*)</span><span class="what"><bdi>([^<]*)`)
 
-// parseWeekEvents lists what a page shows as "day time title".
+// parseWeekEvents extracts the events of a week page, each as "day time title".
 func parseWeekEvents(body string) (list []string) {
 	day := ""
 	for _, m := range weekEventPattern.FindAllStringSubmatch(body, -1) {
@@ -63,7 +68,7 @@ func TestCalendar_ShowsEachEventOnItsDays(t *testing.T) {
 		"Clocks|DTSTART:20260329T000000",
 		"Too late|DTSTART:20260330T000000",
 	))
-	b.cookies["redhen_zone"] = "Europe/Berlin" // whose Sunday has 23 hours
+	b.cookies["redhen_zone"] = "Europe/Berlin" // in this zone, the Sunday of that week has 23 hours
 	body, _ := b.get("/calendar?day=2026-03-29")
 	want := []string{
 		"23 All day Visit", "24 All day Visit", "24 19:00–20:30 Choir", "25 22:00–00:00 Late film",
@@ -96,7 +101,7 @@ func TestCalendar_UsesBrowserTimeZone(t *testing.T) {
 	b.importOrganizerFile(buildICalendar("Call|DTSTART:20260906T020000Z"))
 	for cookie, want := range map[string]string{
 		"": "06 03:00 Call", "../../etc/passwd": "06 03:00 Call", "America/New_York": "05 22:00 Call",
-		"America/Santiago": "05 22:00 Call", // whose Sunday has no midnight
+		"America/Santiago": "05 22:00 Call", // in this zone, that Sunday has no midnight
 	} {
 		b.cookies["redhen_zone"] = cookie
 		body, _ := b.get("/calendar?day=2026-09-06")

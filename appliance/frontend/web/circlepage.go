@@ -18,47 +18,54 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// circleBody is the page of a circle: how safe everything is, its boxes and its people.
+// circleBody is the template data of the circle page. It shows how safe the data is, and lists the
+// boxes and the users.
 type circleBody struct {
 	Safety        *circleStatusPanel
 	People        []userRow
 	Boxes         []boxRow
-	FormerBoxes   []formerBoxRow // for keepers
+	FormerBoxes   []formerBoxRow // shown to keepers only
 	Keeper        bool
 	Open          []pendingInvitation
-	CanMerge      bool // the circle can join another one
-	CanChooseSide bool // the circle became two, and the person can choose
-	// Naming is set where the circle can have a public name, Domain is the one it has.
+	CanMerge      bool // the circle can merge with another one
+	CanChooseSide bool // the circle has split, and the user can choose a side
+	// Naming reports whether the circle can have a public domain. Domain is the one that it has.
 	Naming bool
 	Domain string
-	// Count is how many people there are; Most how many there may be, with those invited.
+	// Count is the number of users. [circleBody.MaxUsers] is the maximum, which includes invited
+	// users.
 	Count, MaxUsers int
 }
 
+// userRow is one user in the list on the circle page.
 type userRow struct {
 	Name, Login, KeepsBoxes, InvitedBy string
-	StorageUsage                       string // what they take, and may
+	StorageUsage                       string // describes the user's storage usage and quota
 	You                                bool
 }
 
+// boxRow is one box in the list on the circle page.
 type boxRow struct {
 	ID                  ident.BoxID
 	House, Name, Keeper string
-	Here                bool // it is this box
-	Yours               bool // the person keeps it
-	// ConnectionText says how it is; Why and Do explain a detour. Room is known while it answers, Seen while it does not.
+	Here                bool // this is the box that serves the page
+	Yours               bool // the current user keeps the box
+	// ConnectionText describes how the box is connected. [boxRow.Why] and [boxRow.Do] explain an
+	// indirect connection and what to do about it. [boxRow.StorageUsage] is set while the box is
+	// online, and [boxRow.LastSeen] while it is offline.
 	ConnectionText, Why, Do, StorageUsage, LastSeen string
 	Offline                                         bool
 }
 
-// formerBoxRow is a box that left the circle, and may turn out to be in wrong hands.
+// formerBoxRow is a box that has left the circle. It may later turn out to have been stolen.
 type formerBoxRow struct {
 	ID                 ident.BoxID
-	Name, House, Since string // Name is empty where the box bears that of its house
+	Name, House, Since string // Name is empty if it equals the name of the house
 	SplitOff           bool
 }
 
-// listFormerBoxes lists those that left and are not marked as stolen, the last first.
+// listFormerBoxes lists the boxes that have left the circle and are not marked as stolen, the most
+// recent first.
 func (q *request) listFormerBoxes() (list []formerBoxRow) {
 	r := q.cfg.Circle.Roster()
 	left := slices.DeleteFunc(r.Boxes(), func(b roster.Box) bool {
@@ -137,7 +144,7 @@ func (q *request) loadCircleBody() (body circleBody, err error) {
 	return body, err
 }
 
-// publicDomain is the public name of the circle, empty when it has none.
+// publicDomain returns the public domain of the circle, or "" if it has none.
 func (s *Server) publicDomain() string {
 	if s.cfg.PublicDomain == nil {
 		return ""
@@ -164,6 +171,8 @@ func (q *request) renderInviteUserWithMatches(f *page.Form, b inviteUserBody) er
 	return q.Render("invite-person", page.Page{Title: q.Translate("invite.person.title"), ActiveTab: "circle", Form: f, Body: b})
 }
 
+// handleInviteUser creates an invitation for a new user. If the name matches an account or a
+// pending invitation, it first asks the keeper about that.
 func (q *request) handleInviteUser() error {
 	if !q.IsKeeper() {
 		return q.RenderKeepersOnly()
@@ -180,7 +189,7 @@ func (q *request) handleInviteUser() error {
 		if err := q.revokeInvitation(instead); err != nil {
 			return q.RenderFormError(f, err, q.renderInviteUser)
 		}
-	} else if f.Get("another") != name { // than those who were shown
+	} else if f.Get("another") != name { // the keeper has not yet confirmed that this is none of the matches shown
 		b, err := q.findNameMatches(name)
 		if err != nil {
 			return err
@@ -189,7 +198,7 @@ func (q *request) handleInviteUser() error {
 			return q.renderInviteUserWithMatches(f, b)
 		}
 	}
-	inv, err := q.cfg.Circle.InviteAccount(q.R.Context(), q.User.Account, "", name) // they choose their login name
+	inv, err := q.cfg.Circle.InviteAccount(q.R.Context(), q.User.Account, "", name) // the invited user chooses the login name
 	if err != nil {
 		return q.RenderFormError(f, err, q.renderInviteUser, "person")
 	}
@@ -201,6 +210,7 @@ func (q *request) handleInviteUser() error {
 	return nil
 }
 
+// handleInvitationPage shows the QR code and the links that handleInviteUser created.
 func (q *request) handleInvitationPage() error {
 	inv, ok := page.GetFlash[linkHandout](q.Flashes, q.User.Account, q.R.PathValue("id"))
 	if !ok {
@@ -210,16 +220,18 @@ func (q *request) handleInvitationPage() error {
 	return q.Render("invitation", page.Page{Title: q.Translate("invitation.title", "name", inv.Name), ActiveTab: "circle", Body: inv})
 }
 
-// acceptInvitationBody is what an invited person reads before they choose a password.
+// acceptInvitationBody is the template data of the page on which an invited user chooses a
+// password.
 type acceptInvitationBody struct {
 	page.BoxNames
 	Code, By      string
-	Name          string // who is invited
-	CurrentUser   string // who is logged in here
-	MayBeSameUser bool   // and may be who is invited
+	Name          string // the invited user
+	CurrentUser   string // the user who is logged in at this browser
+	MayBeSameUser bool   // the logged-in user may be the invited user
 }
 
-// validateInvitation reads the invitation in the address; false: the answer says what became of it.
+// validateInvitation looks up the invitation in the URL path. If ok is false, the response explains
+// why the invitation is invalid.
 func (q *request) validateInvitation() (inv circlestate.Invite, ok bool, err error) {
 	code := q.R.PathValue("code")
 	inv, ok = q.cfg.Circle.LookupInvitation(code)
@@ -267,6 +279,7 @@ func (q *request) renderInvalidInvitation(status int, key string) error {
 	return q.renderInvalidLink(status, m)
 }
 
+// handleAcceptInvitation creates the account of an invited user, and logs the user in.
 func (q *request) handleAcceptInvitation() error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -280,7 +293,7 @@ func (q *request) handleAcceptInvitation() error {
 		return err
 	}
 	if inv.Name != "" {
-		f.Values["login"] = inv.Name // the inviter chose it
+		f.Values["login"] = inv.Name // the inviter chose the login name
 	} else if f.Get("login") == "" {
 		f.Values["login"] = q.cfg.Circle.SuggestLogin(f.Get("person"))
 	}
@@ -295,11 +308,11 @@ func (q *request) handleAcceptInvitation() error {
 	return q.logInNewUser(p)
 }
 
-// userDisplayNames gives each account its name.
+// userDisplayNames returns the display name of each account.
 func (q *request) userDisplayNames() map[ident.AccountID]string {
 	accounts, err := q.cfg.Circle.Accounts()
 	if err != nil {
-		return nil // a list without names is still a list
+		return nil // callers can still show their lists without names
 	}
 	return page.DisplayNames(accounts)
 }

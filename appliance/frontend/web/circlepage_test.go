@@ -46,8 +46,9 @@ func TestInviteUser_CreatesAccount(t *testing.T) {
 	assertContains(t, body, "Ask somebody who keeps a box.")
 }
 
-// A box that asks to join is said to belong to whoever keeps it by the name that friends
-// know: that of the circle, where the password was right, or the one that they gave.
+// TestJoinRequest_ShowsKeeperName checks that a join request shows the keeper under the name that
+// friends know. That is the name of their account in the circle if their password was right, and
+// otherwise the name that they supplied.
 func TestJoinRequest_ShowsKeeperName(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
@@ -186,8 +187,9 @@ func TestDeclareLost_RemovesBox(t *testing.T) {
 	}
 }
 
-// TestDeclareStolen_MarksActiveOrLostBox: the page says what a thief can do before and after, and a box that is in
-// reach, or gone already, may turn out to be stolen.
+// TestDeclareStolen_MarksActiveOrLostBox checks that the page explains what a thief can do before
+// and after a box is declared stolen. A box can be declared stolen while it is reachable, or after
+// it was declared lost.
 func TestDeclareStolen_MarksActiveOrLostBox(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
@@ -215,8 +217,9 @@ func TestDeclareStolen_MarksActiveOrLostBox(t *testing.T) {
 	}
 }
 
-// TestDeclareStolen_AfterTakeoverInTwoHouseCircle: alone the circle cannot say so; it goes on without the
-// house first, and then the keeper who is left finds the box again, and is enough.
+// TestDeclareStolen_AfterTakeoverInTwoHouseCircle checks a theft in a circle of two houses, where
+// one box alone cannot commit the declaration. The circle first continues without the other house.
+// The remaining keeper then finds the box among the former boxes, and their signature is enough.
 func TestDeclareStolen_AfterTakeoverInTwoHouseCircle(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	olive := testBoxKey(2).BoxID()
@@ -242,7 +245,8 @@ func TestDeclareStolen_AfterTakeoverInTwoHouseCircle(t *testing.T) {
 	}
 }
 
-// TestDeclareStolen_WithoutQuorum: a box that left is not a house to go on without.
+// TestDeclareStolen_WithoutQuorum checks that, without a quorum, the page of a box that has already
+// left does not lead to a takeover of its house.
 func TestDeclareStolen_WithoutQuorum(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	w.admitBox(3, "Hill Farm", "Hilda", "cleo", "Cleo Hill")
@@ -267,8 +271,9 @@ func TestDeclareStolen_WithoutQuorum(t *testing.T) {
 	assertContains(t, body, "Too few houses are in reach to decide that just now.")
 }
 
-// TestJoinPage_ListsUnclaimedBoxesWhenClaimed: it offers the new boxes on its network, and so does the
-// page of whoever invites; nobody else's addresses are offered.
+// TestJoinPage_ListsUnclaimedBoxesWhenClaimed checks that a claimed box that receives an invitation
+// lists the unclaimed boxes on its network, as does the inviter's page. Addresses outside the local
+// network are never listed.
 func TestJoinPage_ListsUnclaimedBoxesWhenClaimed(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	body, _ := w.newBrowser().get("/p")

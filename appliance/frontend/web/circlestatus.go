@@ -8,18 +8,18 @@ import (
 	"redhen/appliance/health/status"
 )
 
-// circleStatusPanel is the part of the circle's page that answers "is everything safe?".
+// circleStatusPanel is the part of the circle page that answers the question "Is everything safe?".
 type circleStatusPanel struct {
 	status.Report
-	Summary          status.Summary // about the files of whoever looks
+	Summary          status.Summary // about the current user's files
 	Diagram          template.HTML
-	HasIndirectHouse bool // some house is not reached directly
+	HasIndirectHouse bool // some house is not reachable directly
 	ActionCards      []actionCard
 	ShownFaults      []status.Fault
 	Days             []eventLogDay
 }
 
-// eventLogDay are the lines of one day.
+// eventLogDay holds the event log lines of one day.
 type eventLogDay struct {
 	Day   string
 	Lines []status.EventLine
@@ -27,7 +27,8 @@ type eventLogDay struct {
 
 const maxEventLogLines = 30
 
-// statusReport is how the circle is, false when it could not be asked.
+// statusReport returns the status report of the circle. It logs the error and returns false if the
+// report is unavailable.
 func (q *request) statusReport() (status.Report, bool) {
 	r, err := q.cfg.Status.Report(q.R.Context())
 	if err != nil {
@@ -36,7 +37,8 @@ func (q *request) statusReport() (status.Report, bool) {
 	return r, err == nil
 }
 
-// loadCircleStatus is nil when the circle could not be asked.
+// loadCircleStatus builds the status part of the circle page. It returns nil if the status report
+// is unavailable.
 func (q *request) loadCircleStatus() *circleStatusPanel {
 	r, ok := q.statusReport()
 	if !ok {
@@ -44,8 +46,8 @@ func (q *request) loadCircleStatus() *circleStatusPanel {
 	}
 	s := &circleStatusPanel{Report: r, Summary: r.SummaryFor(q.Translator, q.User.LoginName, q.IsKeeper()), Diagram: diagram.RenderCircle(r, q.Translator), Days: q.recentEventsByDay(r)}
 	s.ActionCards, s.ShownFaults = q.cardsAndFaults(r)
-	seen := map[string]bool{}                                                                     // albums that are kept alike have one line
-	s.Spaces = slices.DeleteFunc(slices.Clone(s.Spaces), func(sp status.Space) (duplicate bool) { // the report is everybody's
+	seen := map[string]bool{}                                                                     // albums with the same description share one line
+	s.Spaces = slices.DeleteFunc(slices.Clone(s.Spaces), func(sp status.Space) (duplicate bool) { // clone, because all requests share the report
 		duplicate, seen[sp.Description] = seen[sp.Description], true
 		return duplicate
 	})
@@ -56,7 +58,7 @@ func (q *request) loadCircleStatus() *circleStatusPanel {
 	return s
 }
 
-// spaceSortKey puts one's own files first and the circle's records last.
+// spaceSortKey returns a sort key that puts the user's own space first and the circle state last.
 func (q *request) spaceSortKey(s status.Space) int {
 	switch s.Name {
 	case q.User.LoginName:
@@ -67,6 +69,8 @@ func (q *request) spaceSortKey(s status.Space) int {
 	return 1
 }
 
+// recentEventsByDay returns the most recent lines of the event log for the current user, grouped by
+// day.
 func (q *request) recentEventsByDay(r status.Report) (days []eventLogDay) {
 	lines, err := q.cfg.Status.EventLogFor(q.User.Account, q.Translator, maxEventLogLines)
 	if err != nil {
@@ -83,7 +87,8 @@ func (q *request) recentEventsByDay(r status.Report) (days []eventLogDay) {
 	return days
 }
 
-// describeConnection says in words what the drawing shows of a box.
+// describeConnection fills in the text that describes what the diagram shows about a box: how it is
+// connected, and its storage usage or the time it was last seen.
 func (q *request) describeConnection(row *boxRow, r status.Report) {
 	for _, house := range r.Houses {
 		i := slices.IndexFunc(house.Boxes, func(b status.Box) bool { return b.ID == row.ID })

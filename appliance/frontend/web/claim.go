@@ -14,21 +14,21 @@ import (
 	"redhen/provision/roster"
 )
 
-// ClaimPolicy is who may claim a fresh box: whoever knows the code; and without one, for
-// a while after the start, whoever is on the same network.
+// ClaimPolicy decides who may claim a box that has no keeper yet. Anyone who knows the setup code
+// may. For a while after startup, anyone on the same network may do so without the code.
 type ClaimPolicy struct {
 	code            string
-	isAltCode       func(code string) bool // nil: no other code
-	graceEnd        time.Time              // without the code until then
+	isAltCode       func(code string) bool // accepts alternative codes; may be nil
+	graceEnd        time.Time              // local clients need no code until then
 	now             func() time.Time
-	localInterfaces func() lan.Interfaces // of this machine
+	localInterfaces func() lan.Interfaces // returns the network interfaces of this machine
 	throttler       *throttle.Throttler
 }
 
 var _ ClaimGuard = (*ClaimPolicy)(nil)
 
-// NewClaimPolicy returns a Rule. An empty code is never right; free is how long from now
-// none is needed on the network of this machine. A nil now is time.Now.
+// NewClaimPolicy returns a ClaimPolicy that accepts code. An empty code never matches. Clients on
+// this machine's network need no code for gracePeriod from now. If now is nil, time.Now is used.
 func NewClaimPolicy(code string, gracePeriod time.Duration, now func() time.Time) *ClaimPolicy {
 	if now == nil {
 		now = time.Now
@@ -36,18 +36,19 @@ func NewClaimPolicy(code string, gracePeriod time.Duration, now func() time.Time
 	return &ClaimPolicy{code: code, graceEnd: now().Add(gracePeriod), now: now, localInterfaces: lan.CurrentInterfaces, throttler: throttle.New(throttle.Config{Now: now})}
 }
 
-// WithAltCode has the rule take another code, too: that of a gift card. It returns the rule.
+// WithAltCode makes the policy also accept the codes for which isValid returns true, such as the
+// code on a gift card. It returns r.
 func (r *ClaimPolicy) WithAltCode(isValid func(code string) bool) *ClaimPolicy {
 	r.isAltCode = isValid
 	return r
 }
 
-// NeedsCode implements Claim.
+// NeedsCode implements ClaimGuard.
 func (r *ClaimPolicy) NeedsCode(from netip.Addr) bool {
 	return !r.now().Before(r.graceEnd) || !r.localInterfaces().IsHomeAddr(from)
 }
 
-// Check implements Claim. Wrong codes are slowed as wrong passwords are.
+// Check implements ClaimGuard. Wrong codes are throttled like wrong passwords.
 func (r *ClaimPolicy) Check(from netip.Addr, code string) error {
 	if !r.NeedsCode(from) {
 		return nil
@@ -66,11 +67,11 @@ func (r *ClaimPolicy) Check(from netip.Addr, code string) error {
 	return page.ErrWrongClaimCode
 }
 
-// claimBody is what the claim and the join page show beside their form.
+// claimBody is the template data that the claim page and the join page show next to their forms.
 type claimBody struct {
 	NeedsCode bool
-	Wifi      bool // the box has a radio whose network may be chosen
-	// CurrentCircle is the circle that the box is in already.
+	Wifi      bool // the box has a Wi-Fi adapter whose network can be chosen
+	// CurrentCircle describes the circle that the box already belongs to.
 	CurrentCircle page.BoxNames
 }
 
@@ -93,6 +94,8 @@ func (q *request) renderClaim(f *page.Form) error {
 	return q.Render("claim", page.Page{Title: q.Translate("claim.title"), Form: f, Body: q.newClaimBody()})
 }
 
+// renderAlreadyClaimed tells the client that the box already has a keeper. If the box has left its
+// circle, it redirects to the page about that.
 func (q *request) renderAlreadyClaimed() error {
 	if q.cfg.Circle.HasRetired() {
 		q.Redirect("/box/retire")
@@ -105,6 +108,8 @@ func (q *request) renderAlreadyClaimed() error {
 	}})
 }
 
+// handleClaim handles the form that creates a new circle with this box, and makes the sender its
+// keeper.
 func (q *request) handleClaim() error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -124,7 +129,7 @@ func (q *request) handleClaim() error {
 		return q.RenderFormError(f, err, q.renderClaim, "code")
 	}
 	switch err := q.cfg.Circle.Create(q.R.Context(), f.Get("circle"), place, person); {
-	case errors.Is(err, circle.ErrInCircle): // in this moment
+	case errors.Is(err, circle.ErrInCircle): // the box was claimed concurrently
 		return q.respondToLateClaim(f)
 	case err != nil:
 		return q.RenderFormError(f, err, q.renderClaim, "circle", "house", "box", "login", "password")
@@ -132,19 +137,20 @@ func (q *request) handleClaim() error {
 	return q.logInNewUser(person)
 }
 
-// parsePlaceAndUser reads who somebody is and where the box stands; false when
-// something beside a field is wrong.
+// parsePlaceAndUser reads the names of the house and the box, and the user's details, from a form.
+// It returns false if it has added an error to a field.
 func (q *request) parsePlaceAndUser(f *page.Form) (circle.BoxLocation, circle.UserDetails, bool) {
 	person, ok := q.parseUser(f)
 	place, named := parsePlace(f)
 	return place, person, ok && named
 }
 
-// parsePlace reads what the house and the box are called; false when a name cannot be.
+// parsePlace reads the names of the house and the box from a form. It returns false if a name is
+// missing or invalid.
 func parsePlace(f *page.Form) (place circle.BoxLocation, ok bool) {
 	place = circle.BoxLocation{House: roster.NormalizeName(f.Get("house")), Box: roster.NormalizeName(f.Get("box"))}
 	if place.Box == "" {
-		place.Box = place.House // most houses have one
+		place.Box = place.House // most houses have only one box
 	}
 	if !f.Require("house") {
 		return place, false
@@ -159,7 +165,8 @@ func parsePlace(f *page.Form) (place circle.BoxLocation, ok bool) {
 	return place, ok
 }
 
-// parseUser reads who somebody is. Without a login name, one is made of their name.
+// parseUser reads and validates the user's name, login name and password. If the login name is
+// empty, it is derived from the full name.
 func (q *request) parseUser(f *page.Form) (circle.UserDetails, bool) {
 	p := circle.UserDetails{FullName: f.Get("person"), Login: account.NormalizeLoginName(f.Get("login")), Password: f.Get("password")}
 	if !f.Require("person", "password") {
@@ -183,8 +190,8 @@ func (q *request) parseUser(f *page.Form) (circle.UserDetails, bool) {
 	return p, true
 }
 
-// waitForOwnSpace waits a moment for the place where a new account's files are kept, so that
-// the first page they see does not say that nobody knows it.
+// waitForOwnSpace waits briefly until the status report knows where the space of a new account is
+// stored. Otherwise the first page would tell the user that the state of their files is unknown.
 func (q *request) waitForOwnSpace() {
 	q.WaitUntilVisible(func(ctx context.Context) bool {
 		r, err := q.cfg.Status.Report(ctx)

@@ -9,7 +9,8 @@ import (
 	"redhen/provision/p2p/lan"
 )
 
-// The rule for claiming without a code looks at the networks of the machine.
+// TestClaimPolicy_RecognizesLocalNetwork checks that the machine's own network interfaces determine
+// who may claim the box without a code.
 func TestClaimPolicy_RecognizesLocalNetwork(t *testing.T) {
 	r := NewClaimPolicy("12345678", time.Hour, nil)
 	if r.NeedsCode(netip.MustParseAddr("127.0.0.1")) {

@@ -9,14 +9,15 @@ import (
 	"testing"
 )
 
-// getAsset asks for a stylesheet or a script with some codings.
+// getAsset requests a stylesheet or a script with the given Accept-Encoding header.
 func (b *testBrowser) getAsset(path, acceptEncoding string) *http.Response {
 	r := httptest.NewRequest("GET", path, nil)
 	r.Header.Set("Accept-Encoding", acceptEncoding)
 	return b.do(r)
 }
 
-// compressedSize is how many bytes of it go over the line to a browser.
+// compressedSize returns the number of bytes that a browser downloads for an asset, after
+// compression.
 func (b *testBrowser) compressedSize(path string) int {
 	return len(b.readBody(b.getAsset(path, "gzip, deflate")))
 }

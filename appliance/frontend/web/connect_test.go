@@ -27,7 +27,8 @@ import (
 
 const pixelUserAgent = "Pixel 8 (Android)"
 
-// fakeApp is a program that logs in by its own way: it sends no Origin and keeps no cookie.
+// fakeApp is a client that uses the Nextcloud login flow. It sends no Origin header and stores no
+// cookies.
 type fakeApp struct {
 	t     *testing.T
 	Poll  struct{ Token, Endpoint string }
@@ -36,13 +37,15 @@ type fakeApp struct {
 
 type appCredentials struct{ Server, LoginName, AppPassword string }
 
+// postAsApp posts a form to srv as an app does, decodes the JSON response into result, and returns
+// the status code.
 func postAsApp(srv *Server, address, agent, body string, result any) int {
 	r := httptest.NewRequest("POST", address, strings.NewReader(body))
 	r.Header.Set("User-Agent", agent)
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	res := httptest.NewRecorder()
 	srv.ServeHTTP(res, r)
-	json.Unmarshal(res.Body.Bytes(), result) // what is missing shows
+	json.Unmarshal(res.Body.Bytes(), result) // on error, the missing fields make the test fail
 	return res.Code
 }
 
@@ -66,6 +69,8 @@ func (a *fakeApp) poll(srv *Server) int {
 	return postAsApp(srv, a.Poll.Endpoint, "", "token="+url.QueryEscape(a.Poll.Token), nil)
 }
 
+// fetchCredentials polls srv and returns the app's credentials. It fails the test if they are not
+// ready.
 func (a *fakeApp) fetchCredentials(srv *Server) appCredentials {
 	a.t.Helper()
 	var c appCredentials
@@ -75,6 +80,7 @@ func (a *fakeApp) fetchCredentials(srv *Server) appCredentials {
 	return c
 }
 
+// wantPending checks that a poll of srv finds no credentials.
 func (a *fakeApp) wantPending(srv *Server, when string) {
 	a.t.Helper()
 	if code := a.poll(srv); code != http.StatusNotFound {
@@ -82,7 +88,8 @@ func (a *fakeApp) wantPending(srv *Server, when string) {
 	}
 }
 
-// newServerAtOtherHouse is pages that share the records of the circle with w's, and no memory.
+// newServerAtOtherHouse returns a second Server that shares the circle state with w, but none of
+// its in-memory state.
 func (w *testEnv) newServerAtOtherHouse() *Server {
 	w.t.Helper()
 	cfg := w.server.cfg
@@ -98,6 +105,7 @@ func (w *testEnv) newServerAtOtherHouse() *Server {
 	return s
 }
 
+// acceptsPassword reports whether the password is valid for the login name.
 func (w *testEnv) acceptsPassword(login, password string) bool {
 	_, err := w.accounts.CheckPassword(context.Background(), login, password)
 	return err == nil
@@ -112,7 +120,7 @@ func (w *testEnv) devices(login string) []circlestate.AppPassword {
 	return acc.AppPasswords
 }
 
-// connectApp has an app log in, and returns its password.
+// connectApp runs the whole login flow for an app, approves it in b, and returns the app password.
 func connectApp(t *testing.T, b *testBrowser, agent string, pairs ...string) string {
 	t.Helper()
 	a := startAppLogin(t, b.env, agent)
@@ -208,7 +216,8 @@ func TestAppLogin_LinkWorksOnlyOnce(t *testing.T) {
 		body, _ = who.post(a.loginPath())
 		assertContains(t, body, "This link was used already.")
 	}
-	// A house that has not heard of the first yes asks the circle, which knows.
+	// A house that has not seen the first approval proposes the device again. The circle state
+	// remembers that the link was used.
 	k, _ := w.accounts.ParseLoginFlow(strings.TrimPrefix(a.loginPath(), "/index.php/login/v2/flow/"))
 	w.node.ProposeCommand(t.Context(), circlestate.Command{ID: k.ID(), AddAppPassword: &circlestate.AddAppPassword{Account: w.accountID("ben"), AppPassword: k.AppPassword()}})
 	if w.acceptsPassword("ada", secret) || w.acceptsPassword("ben", secret) {
@@ -352,7 +361,7 @@ func TestChangePassword_KeepsAppPasswordsAndWarns(t *testing.T) {
 	}
 }
 
-// decodeQRCode reads the code on a page as a camera would.
+// decodeQRCode decodes the QR code on a page, as a camera would.
 func decodeQRCode(t *testing.T, body string) string {
 	t.Helper()
 	const scale = 6
@@ -367,7 +376,7 @@ func decodeQRCode(t *testing.T, body string) string {
 		draw.Draw(picture, image.Rect(x*scale, y*scale, (x+n)*scale, (y+1)*scale), image.Black, image.Point{}, draw.Src)
 	}
 	var file bytes.Buffer
-	png.Encode(&file, picture) // what is wrong shows below
+	png.Encode(&file, picture) // on error, decoding fails below
 	text, err := qr.Decode(&file)
 	if err != nil {
 		t.Fatal(err)

@@ -15,28 +15,29 @@ import (
 	"redhen/provision/roster"
 )
 
-// DegradedConfig is what the pages of a box that is stuck stand on: nothing of a circle.
+// DegradedConfig holds the dependencies of a DegradedServer. None of them requires a circle.
 type DegradedConfig struct {
-	Name   string                // of the box; empty: not known
-	Card   bool                  // it runs from a card
-	Wifi   wifiui.WifiController // nil: it has none
+	Name   string                // name of the box; empty if unknown
+	Card   bool                  // the box boots from an SD card
+	Wifi   wifiui.WifiController // nil if the box has no Wi-Fi
 	Logger *slog.Logger
 }
 
-// DegradedServer is the pages of a box that cannot do its work. Nothing can be changed by them but
-// the Wi-Fi, by those who are on the box's own network.
+// DegradedServer serves the pages of a box that cannot operate. The pages can change nothing but
+// the Wi-Fi settings, and only for clients on the box's setup hotspot.
 type DegradedServer struct {
 	cfg  DegradedConfig
 	site *page.Renderer
 }
 
-// claimedCircleStub is the circle of a box that belongs to somebody, and knows no more.
+// claimedCircleStub stands in for the circle of a degraded box. It reports that the box is claimed,
+// and has no roster.
 type claimedCircleStub struct{}
 
 func (claimedCircleStub) IsClaimed() bool       { return true }
 func (claimedCircleStub) Roster() *roster.State { return nil }
 
-// NewDegradedServer makes the pages.
+// NewDegradedServer returns a DegradedServer.
 func NewDegradedServer(cfg DegradedConfig) (*DegradedServer, error) {
 	site, err := page.New(page.Config{
 		Circle: claimedCircleStub{}, PublicDomain: func() string { return "" }, Logger: cfg.Logger, Now: time.Now, MonotonicNow: time.Now, Languages: i18n.Languages(),
@@ -44,7 +45,8 @@ func NewDegradedServer(cfg DegradedConfig) (*DegradedServer, error) {
 	return &DegradedServer{cfg, site}, err
 }
 
-// Handler answers whatever is asked with the reason: browsers by a page, programs by a sentence.
+// Handler returns a handler that answers requests with the reason why the box is degraded. Browsers
+// get a page, and other clients get one sentence of plain text.
 func (s *DegradedServer) Handler(reason degraded.Reason) http.Handler {
 	mux := http.NewServeMux()
 	explain := func(q *page.Request) error { return s.renderReason(q, reason) }
@@ -71,12 +73,15 @@ func (s *DegradedServer) Handler(reason degraded.Reason) http.Handler {
 	return mux
 }
 
+// degradedBody is the template data of the page that explains why the box is degraded.
 type degradedBody struct {
 	status.Fault
 	Name                         string
 	Card, Readable, FactoryReset bool
 }
 
+// renderReason responds with status 503 and the reason. The name of the box and the technical
+// details are shown only over plain HTTP on the home network.
 func (s *DegradedServer) renderReason(q *page.Request, reason degraded.Reason) error {
 	q.W.Header().Set("Retry-After", "30")
 	if !wantsHTML(q.R) {
@@ -92,6 +97,7 @@ func (s *DegradedServer) renderReason(q *page.Request, reason degraded.Reason) e
 	return q.Render("stuck", page.Page{Title: reason.Heading(q.Translator), Body: body})
 }
 
+// wantsHTML reports whether the client should get an HTML page rather than plain text.
 func wantsHTML(r *http.Request) bool {
 	top, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 	return strings.Contains(r.Header.Get("Accept"), "text/html") ||

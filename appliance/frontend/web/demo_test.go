@@ -20,9 +20,13 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// TestDemo_ServesPagesForManualInspection serves the pages with made-up people until it is ended, for looking at
-// them: REDHEN_SHOW=127.0.0.1:8411 go test -run TestDemo_ServesPagesForManualInspection -timeout 0 ./appliance/frontend/web
-// The second address serves a fresh box.
+// TestDemo_ServesPagesForManualInspection serves the pages with made-up users for manual
+// inspection, until it is interrupted:
+//
+//	REDHEN_SHOW=127.0.0.1:8411 go test -run TestDemo_ServesPagesForManualInspection -timeout 0 ./appliance/frontend/web
+//
+// The address with "1" appended serves an unclaimed box. The address with "2" appended serves a
+// circle with connection problems.
 func TestDemo_ServesPagesForManualInspection(t *testing.T) {
 	addr := os.Getenv("REDHEN_SHOW")
 	if addr == "" {
@@ -48,7 +52,7 @@ func TestDemo_ServesPagesForManualInspection(t *testing.T) {
 	t.Error(http.ListenAndServe(addr, newDemoEnv(t).server))
 }
 
-// addSampleEvents adds what happened in a day.
+// addSampleEvents adds a sample event to the event log.
 func (w *testEnv) addSampleEvents(t testing.TB) {
 	since := strconv.FormatInt(time.Now().Add(-2*time.Hour).UnixMilli(), 10)
 	for _, e := range []circlestate.Event{{Type: "house-away", Attrs: map[string]string{"house": "Hill Farm", "since": since}}} {
@@ -62,8 +66,8 @@ func sampleVerificationWords() []pair.VerificationWord {
 	return []pair.VerificationWord{{Emoji: "🐔", Text: "hen"}, {Emoji: "🌷", Text: "tulip"}, {Emoji: "🚲", Text: "bicycle"}, {Emoji: "🍐", Text: "pear"}}
 }
 
-// newDemoEnv is a circle of four houses with files; one house is reached through
-// another, one is away.
+// newDemoEnv returns a circle of three directly connected houses, with sample files and a fourth
+// box that is waiting to join.
 func newDemoEnv(t testing.TB) *testEnv {
 	w := newTestEnv(t)
 	w.createCircle()
@@ -76,7 +80,7 @@ func newDemoEnv(t testing.TB) *testEnv {
 	return w
 }
 
-// addSampleFiles puts files into ada's space.
+// addSampleFiles puts sample files into Ada's space.
 func addSampleFiles(t testing.TB, w *testEnv) {
 	t.Helper()
 	var id ident.AccountID
@@ -111,7 +115,7 @@ func addSampleFiles(t testing.TB, w *testEnv) {
 	}
 }
 
-// picture is a small photo of a sunset.
+// sampleJPEG returns a small JPEG image that resembles a sunset.
 func sampleJPEG() string {
 	img := image.NewRGBA(image.Rect(0, 0, 480, 320))
 	for y := range 320 {

@@ -7,11 +7,12 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// deviceLoginTTL is how long the code for one more phone holds: long enough to type an address, and
-// for houses whose clocks differ.
+// deviceLoginTTL is how long the code for logging in another device is valid. It allows time for
+// typing a URL, and for clock differences between houses.
 const deviceLoginTTL = 10 * time.Minute
 
-// handleIssueDeviceCode makes a code by which this person logs in on one more phone or computer.
+// handleIssueDeviceCode issues a code with which the current user can log in on another phone or
+// computer.
 func (q *request) handleIssueDeviceCode() error {
 	code, err := q.cfg.Sessions.IssueCode(account.PurposeLogin, q.User.Account, q.User.Account, deviceLoginTTL)
 	if err != nil {
@@ -25,6 +26,7 @@ func (q *request) handleIssueDeviceCode() error {
 	return nil
 }
 
+// handleDeviceCodePage shows the QR code and the links that handleIssueDeviceCode created.
 func (q *request) handleDeviceCodePage() error {
 	link, ok := page.GetFlash[linkHandout](q.Flashes, q.User.Account, q.R.PathValue("id"))
 	if !ok {
@@ -34,11 +36,12 @@ func (q *request) handleDeviceCodePage() error {
 	return q.Render("another", page.Page{Title: q.Translate("another.title"), ActiveTab: "me", Body: link})
 }
 
-// codeLoginBody asks before somebody is logged in: a link alone does nothing.
+// codeLoginBody is the template data of the page that asks for confirmation before a code logs a
+// user in. Merely opening the link has no effect.
 type codeLoginBody struct {
 	page.BoxNames
 	Code, Name  string
-	CurrentUser string // who is logged in here, and then no more
+	CurrentUser string // the user who is logged in at this browser, and will be logged out
 }
 
 func (q *request) handleCodeLoginPage() error {
@@ -54,6 +57,7 @@ func (q *request) handleCodeLoginPage() error {
 		q.LocalBoxNames(), q.R.PathValue("code"), page.FullName(c.Account), q.otherLoggedInUser(c.Account.ID)}})
 }
 
+// handleCodeLogin redeems a login code after the user has confirmed it.
 func (q *request) handleCodeLogin() error {
 	c, ok, err := q.validateLoginCode(account.PurposeLogin)
 	if !ok {

@@ -12,23 +12,24 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// cardOfferAnsweredProp is a property of a person's top folder: they have answered the offer of the card,
-// at whichever house and on whichever phone.
+// cardOfferAnsweredProp is a property of a user's root folder. It records that the user has
+// answered the offer to print the emergency card, so that it holds for all houses and devices.
 const cardOfferAnsweredProp = "redhen:card"
 
-// emergencyCard is a page to print, for the day on which phone and box are gone. Visitors read
-// it: it has nothing that lets anybody in.
+// emergencyCard is the template data of a printable card for the day on which both phone and box
+// are lost. It is meant to hang on the fridge, where visitors can read it, so it contains no
+// credentials.
 type emergencyCard struct {
 	Name, Login, Circle, Day string
-	LocalHostName            string // the name of every box, at its house
-	PublicDomain             string // the public name; empty without one
+	LocalHostName            string // the host name at which every box answers in its own house
+	PublicDomain             string // the public domain of the circle; empty if it has none
 	QR                       template.HTML
 	Houses                   []emergencyContact
-	SingleHouse              bool // the circle has one house
+	SingleHouse              bool // the circle has only one house
 	Keeper                   bool
 }
 
-// emergencyContact is somebody to call.
+// emergencyContact is a keeper to call in an emergency.
 type emergencyContact struct {
 	House, Keeper string
 	Yours         bool
@@ -38,7 +39,7 @@ func (q *request) handleEmergencyCardPage() error {
 	names, r := q.userDisplayNames(), q.cfg.Circle.Roster()
 	card := emergencyCard{Name: names[q.User.Account], Login: q.User.LoginName, Circle: r.Name(), Day: q.Translator.FormatLongDate(q.cfg.Now()),
 		LocalHostName: page.SharedHostName, PublicDomain: q.publicDomain(), SingleHouse: len(r.Houses()) < 2, Keeper: q.IsKeeper()}
-	if card.PublicDomain != "" { // of the circle, not of this house, which may be the one that burns
+	if card.PublicDomain != "" { // use the circle's domain, because this house may be the one that burns
 		code, err := qr.Encode("https://" + card.PublicDomain + "/")
 		if err != nil {
 			return err
@@ -55,7 +56,8 @@ func (q *request) handleEmergencyCardPage() error {
 	return q.Render("fridge", page.Page{Title: q.Translate("fridge.title"), ActiveTab: "me", Body: card, ExtraStylesheet: "fridge.css"})
 }
 
-// handleCardOfferAnswer ends the offer of the card. Where that cannot be noted, the offer comes again.
+// handleCardOfferAnswer records that the user has answered the offer of the emergency card. If the
+// answer cannot be stored, the offer is shown again.
 func (q *request) handleCardOfferAnswer() error {
 	f, err := q.ParseForm()
 	if err != nil {

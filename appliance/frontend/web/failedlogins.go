@@ -8,7 +8,8 @@ import (
 	"redhen/appliance/account"
 )
 
-// failedLoginTracker remember who was guessed at, until they log in: then they are told.
+// failedLoginTracker counts the failed logins of each account, so that its owner can be warned at
+// the next successful login.
 type failedLoginTracker struct {
 	now func() time.Time
 
@@ -16,15 +17,17 @@ type failedLoginTracker struct {
 	byLogin map[string]failedLoginStats
 }
 
+// failedLoginStats is the number of failed logins of one account, and the time of the first.
 type failedLoginStats struct {
 	failures     int
 	firstFailure time.Time
 }
 
 const (
-	// maxTrackedLogins bounds the names that are remembered.
+	// maxTrackedLogins limits the number of accounts for which failures are counted.
 	maxTrackedLogins = 1000
-	// minFailuresToWarn is from how many wrong passwords on somebody is told: fewer are typing errors.
+	// minFailuresToWarn is the number of wrong passwords from which the user is warned. Fewer are
+	// assumed to be typing errors.
 	minFailuresToWarn = 5
 )
 
@@ -32,7 +35,8 @@ func newFailedLoginTracker(now func() time.Time) *failedLoginTracker {
 	return &failedLoginTracker{now: now, byLogin: map[string]failedLoginStats{}}
 }
 
-// recordFailure notes how a login went wrong. Only names that exist are noted.
+// recordFailure counts a failed login if err means that the password was wrong or the attempt was
+// throttled. Callers pass only login names that exist.
 func (g *failedLoginTracker) recordFailure(login string, err error) {
 	slow, isSlow := errors.AsType[*account.ThrottledError](err)
 	if !errors.Is(err, account.ErrWrongCredentials) && (!isSlow || slow.Wait <= 0) {
@@ -51,7 +55,8 @@ func (g *failedLoginTracker) recordFailure(login string, err error) {
 	g.byLogin[login] = stats
 }
 
-// takeFailures returns what is to be told to somebody who has logged in, and forgets it.
+// takeFailures returns the failures of a user who has just logged in, and forgets them. The boolean
+// reports whether there were enough to warn the user.
 func (g *failedLoginTracker) takeFailures(login string) (failedLoginStats, bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -8,8 +8,8 @@ import (
 	"redhen/appliance/health/status"
 )
 
-// TestFaultTemplate_RendersEveryKnownFault: whatever redhen knows to go wrong is shown in
-// the same five parts, in the same order, without a word that people need not know.
+// TestFaultTemplate_RendersEveryKnownFault checks that every known fault is shown with the same
+// five parts in the same order, and without technical jargon.
 func TestFaultTemplate_RendersEveryKnownFault(t *testing.T) {
 	w := newTestEnv(t)
 	known := status.FaultCatalog(nil)
@@ -44,7 +44,8 @@ func renderFault(t *testing.T, w *testEnv, f status.Fault) string {
 	return html
 }
 
-// TestFaultTemplate_ExactHTML is the component itself, word for word.
+// TestFaultTemplate_ExactHTML compares the HTML of the fault template with the exact expected
+// output.
 func TestFaultTemplate_ExactHTML(t *testing.T) {
 	w := newTestEnv(t)
 	f := status.Fault{Severity: status.SeverityCritical, Description: "A <house> burns.", DataLoss: "No.", SelfHealing: "All.", Action: "Wait.", Help: "Ben.", Details: []string{"shard 7"}}

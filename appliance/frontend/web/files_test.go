@@ -7,9 +7,10 @@ import (
 	"testing"
 )
 
-// The pages of files have their tests in package files. Those here need accounts or houses.
+// Most tests of the file pages are in package filesui. The tests here need accounts or houses.
 
-// TestFiles_RejectInvalidAndForeignPaths: no path leads out of a space, or into somebody else's.
+// TestFiles_RejectInvalidAndForeignPaths checks that no path leads out of a space or into another
+// user's space.
 func TestFiles_RejectInvalidAndForeignPaths(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
@@ -48,7 +49,7 @@ func TestChunkedUpload_RejectsCrossOrigin(t *testing.T) {
 	}
 }
 
-// startChunkedUpload begins one in pieces, and returns its ID.
+// startChunkedUpload starts a chunked upload and returns its ID.
 func (b *testBrowser) startChunkedUpload(path string) string {
 	b.t.Helper()
 	body, code := b.post(path)
@@ -58,7 +59,8 @@ func (b *testBrowser) startChunkedUpload(path string) string {
 	return textBetween(body, `"id":"`, `"`)
 }
 
-// TestDownload_NeverServesActiveContent: what people store is never run by a browser as ours.
+// TestDownload_NeverServesActiveContent checks that a browser never runs an uploaded file in the
+// origin of the web UI.
 func TestDownload_NeverServesActiveContent(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	for _, name := range []string{"page.html", "picture.svg", "code.js", "x.xhtml", "data.xml", "old.pdf"} {

@@ -15,7 +15,8 @@ import (
 	"redhen/images/disk/datadisk"
 )
 
-// firstBootState is what the card asks for, zero without one.
+// firstBootState returns the state of the setup that the SD card requests. It is zero if the box
+// has no SD card.
 func (q *request) firstBootState() firstboot.State {
 	if q.cfg.FirstBoot == nil {
 		return firstboot.State{}
@@ -23,7 +24,7 @@ func (q *request) firstBootState() firstboot.State {
 	return q.cfg.FirstBoot.State()
 }
 
-// newPrefilledForm is an empty form with the names that the card gives.
+// newPrefilledForm returns a new form that is prefilled with the names from the SD card.
 func (q *request) newPrefilledForm() *page.Form {
 	f := q.NewForm()
 	names := q.firstBootState().PresetNames
@@ -34,13 +35,13 @@ func (q *request) newPrefilledForm() *page.Form {
 	return f
 }
 
-// setupBody is what the first page shows.
+// setupBody is the template data of the first page of an unclaimed box.
 type setupBody struct {
 	firstboot.State
-	StatusText string               // what the box does now
-	Wrong      []string             // with the card
-	Wifi       bool                 // the box has a radio whose network may be chosen
-	Disks      []datadisk.Candidate // with the data of a box that this one may go on with
+	StatusText string               // describes what the box is doing
+	Wrong      []string             // problems with the settings on the SD card
+	Wifi       bool                 // the box has a Wi-Fi adapter whose network can be chosen
+	Disks      []datadisk.Candidate // disks with the data of a box, which this box may adopt
 }
 
 func (q *request) newSetupBody() setupBody {
@@ -48,13 +49,14 @@ func (q *request) newSetupBody() setupBody {
 	return setupBody{st, cmp.Or(st.Message.Translate(q.Translator), st.EnglishMessage), st.TranslateProblems(q.Translator), q.cfg.Wifi != nil, q.adoptableDisks()}
 }
 
-// renderSetup is the first page of a fresh box: what its card has it do, and what a person can.
+// renderSetup renders the first page of an unclaimed box. It shows what the box does because of its
+// SD card, and what the user can do.
 func (q *request) renderSetup() error {
 	return q.Render("hello", page.Page{Title: q.Translate("hello.title"), Body: q.newSetupBody(), AutoUpdates: q.firstBootState().Stage != firstboot.StageIdle})
 }
 
-// handleLiveSetup keeps the first page up to date until the box is in a circle; then the browser
-// loads what comes next.
+// handleLiveSetup serves live updates of the setup page until the box is in a circle. It then makes
+// the browser load the next page.
 func (q *request) handleLiveSetup() error {
 	if q.cfg.Circle.IsClaimed() && q.RedirectScriptPoll("/") {
 		return nil
@@ -69,9 +71,10 @@ func (q *request) handleLiveSetup() error {
 	})
 }
 
-// redirectIfPendingGift keeps whoever holds a gift that is on its way from losing it: a form that would
-// begin another circle leads back to the first page, unless it says that it is meant. A gift
-// that no code opens begins none.
+// redirectIfPendingGift keeps the holder of a gift box from losing the gift while the box is still
+// joining the giver's circle. It redirects a form that would create another circle to the first
+// page, unless override is set. A gift that no code unlocks can never create a circle. The result
+// reports whether the request was redirected.
 func (q *request) redirectIfPendingGift(override string) bool {
 	st := q.firstBootState()
 	if locked := st.IsGift && !st.HasClaimCode; q.cfg.Circle.IsClaimed() || !locked && (!st.IsGiftJoining() || override != "") {
@@ -89,7 +92,7 @@ func (q *request) handleReceiveGiftPage() error {
 	if !q.cfg.Circle.IsUnclaimedGift() {
 		return q.renderAlreadyClaimed()
 	}
-	// The paper speaks of a code and a password alone, so nothing else is left to fill in.
+	// The printed gift card mentions only a code and a password, so all other fields are prefilled.
 	f := q.newPrefilledForm()
 	f.Values["person"] = cases.Title(language.Und).String(strings.ReplaceAll(f.Get("login"), ".", " "))
 	return q.renderReceiveGift(f)
@@ -99,7 +102,7 @@ func (q *request) renderReceiveGift(f *page.Form) error {
 	return q.Render("receive", page.Page{Title: q.Translate("receive.title"), Form: f, Body: q.LocalBoxNames()})
 }
 
-// handleReceiveGift makes whoever knows the code of the gift card the keeper of the box.
+// handleReceiveGift makes the user who knows the code on the gift card the keeper of the box.
 func (q *request) handleReceiveGift() error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -116,7 +119,7 @@ func (q *request) handleReceiveGift() error {
 		return q.RenderFormError(f, err, q.renderReceiveGift, "code")
 	}
 	switch err := q.cfg.Circle.ClaimGift(q.R.Context(), person); {
-	case errors.Is(err, circle.ErrNotUnclaimedGift): // any more
+	case errors.Is(err, circle.ErrNotUnclaimedGift): // the gift has been received in the meantime
 		return q.respondToLateClaim(f)
 	case err != nil:
 		return q.RenderFormError(f, err, q.renderReceiveGift, "login", "password")
@@ -127,7 +130,7 @@ func (q *request) handleReceiveGift() error {
 	return q.logInNewUser(person)
 }
 
-// checkBoxCode checks the code of the box; somebody without one never passes.
+// checkBoxCode checks the box's code in the form. A client without the code never passes.
 func (q *request) checkBoxCode(f *page.Form) error {
 	if q.cfg.CodeGuard == nil {
 		return page.ErrClaimWindowClosed
@@ -150,8 +153,8 @@ func (q *request) renderKeeperReset(f *page.Form) error {
 	return q.Render("presence", page.Page{Title: q.Translate("presence.title"), Form: f, Body: login})
 }
 
-// handleKeeperReset sets the password of this box's keeper, when the card asked for that and
-// somebody knows the code that the box shows.
+// handleKeeperReset sets a new password for this box's keeper. The SD card must have requested a
+// reset, and the client must know the code that the box displays.
 func (q *request) handleKeeperReset() error {
 	if q.firstBootState().Stage != firstboot.StageAwaitingNewPassword {
 		return q.renderNotFound()

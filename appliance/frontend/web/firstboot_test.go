@@ -19,7 +19,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// fakeFirstBoot is a Start of the test.
+// fakeFirstBoot is a fake FirstBootSetup.
 type fakeFirstBoot struct {
 	state        firstboot.State
 	giftReceived bool
@@ -35,7 +35,7 @@ func (c *fakeFirstBoot) ResetKeeperPassword(_ context.Context, password string) 
 	return nil
 }
 
-// newEnvWithSDCard is a box that was started from a card.
+// newEnvWithSDCard returns a box that was booted from an SD card with the given setup state.
 func newEnvWithSDCard(t *testing.T, state firstboot.State) (*testEnv, *fakeFirstBoot) {
 	t.Helper()
 	w, c := newTestEnv(t), &fakeFirstBoot{state: state}
@@ -70,8 +70,9 @@ func TestSetupPage_ShowsSDCardProgress(t *testing.T) {
 	}
 }
 
-// Rule: whoever has a gift in hand reads what it waits for, and loses it by no press of a button;
-// one that no code opens is offered to nobody.
+// TestPendingGift_CannotBeClaimedByAccident checks that the holder of a gift sees what the box is
+// waiting for, and cannot lose the gift by pressing a button. A gift that no code unlocks is
+// offered to nobody.
 func TestPendingGift_CannotBeClaimedByAccident(t *testing.T) {
 	w, c := newEnvWithSDCard(t, firstboot.State{Stage: firstboot.StageAwaitingApproval, IsGift: true, HasClaimCode: true, VerificationWords: []pair.VerificationWord{{Emoji: "x", Text: "bicycle"}}})
 	b := w.newBrowser()
@@ -88,7 +89,7 @@ func TestPendingGift_CannotBeClaimedByAccident(t *testing.T) {
 			t.Errorf("the gift is gone: %s", b.path)
 		}
 	}
-	body, _ = b.get("/claim?instead=yes") // the friend is gone for good
+	body, _ = b.get("/claim?instead=yes") // for when the giver is permanently gone
 	assertContains(t, body, `name="instead" value="yes"`)
 	c.state = firstboot.State{Stage: firstboot.StageRefused, IsGift: true, HasClaimCode: true, EnglishMessage: "The invite is too old."}
 	body, _ = b.get("/")
@@ -110,7 +111,7 @@ func TestPendingGift_CannotBeClaimedByAccident(t *testing.T) {
 	}
 }
 
-// admitAsGift makes the box a gift of zoe's, at Oak Street.
+// admitAsGift makes the box a gift from Zoe, who lives at Oak Street.
 func (w *testEnv) admitAsGift() {
 	w.t.Helper()
 	giver := testBoxKey(2)
@@ -173,7 +174,8 @@ func TestReceiveGift_RequiresCode(t *testing.T) {
 	assertContains(t, body, "This box is taken.")
 }
 
-// The code of a gift is guessed as slowly as any other.
+// TestReceiveGift_ThrottlesWrongCodes checks that guesses at the code of a gift are throttled like
+// those at any other code.
 func TestReceiveGift_ThrottlesWrongCodes(t *testing.T) {
 	w, _ := newEnvWithSDCard(t, firstboot.State{})
 	w.admitAsGift()

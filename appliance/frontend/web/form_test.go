@@ -9,10 +9,11 @@ import (
 	"redhen/appliance/public/domain"
 )
 
+// passwordTokenPattern matches the hidden field with the token that stands for a typed password.
 var passwordTokenPattern = regexp.MustCompile(`name="(typed-[a-z-]+)" value="([A-Z2-7]+)"`)
 
-// TestFormError_IsFocusedAndSummarized: the first field with something wrong has the focus, the form says at
-// its top what is wrong, with a link, and the title says it, too.
+// TestFormError_IsFocusedAndSummarized checks that the first invalid field has the focus, that the
+// top of the form lists the errors with links, and that the page title signals an error too.
 func TestFormError_IsFocusedAndSummarized(t *testing.T) {
 	w := newTestEnv(t)
 	b := w.newBrowser()
@@ -26,13 +27,14 @@ func TestFormError_IsFocusedAndSummarized(t *testing.T) {
 		t.Error("not in the order of the page")
 	}
 	_, b = newSingleBoxEnv(t)
-	body, _ = b.post("/circle/sides") // nothing to decide: no form
+	body, _ = b.post("/circle/sides") // there is nothing to choose, so the page has no form
 	assertContains(t, body, "<title>Circle")
 	body, _ = b.post("/invite/person", "person", "")
 	assertContains(t, body, `id="f-person" name="person" type="text" value="" autocomplete="off" aria-invalid="true"`)
 }
 
-// TestFormError_OfHiddenFieldShownAtTop: a fault of a field that the page does not show is seen.
+// TestFormError_OfHiddenFieldShownAtTop checks that an error in a field that the page does not show
+// appears at the top of the page.
 func TestFormError_OfHiddenFieldShownAtTop(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	b.post("/files/ada?do=mkdir", "folder", "Garden")
@@ -42,7 +44,8 @@ func TestFormError_OfHiddenFieldShownAtTop(t *testing.T) {
 	}
 }
 
-// TestFormError_ShownOnceOnFilePages is said once, at a field that has the focus and what was typed.
+// TestFormError_ShownOnceOnFilePages checks that an error on the file pages is shown once, at a
+// field that has the focus and keeps its typed value.
 func TestFormError_ShownOnceOnFilePages(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.newLoggedInBrowser("ada").upload("/files/ada?do=upload", "files", "hens.txt", "x")
@@ -56,8 +59,9 @@ func TestFormError_ShownOnceOnFilePages(t *testing.T) {
 	}
 }
 
-// TestForm_RemembersPasswordAsToken because something else was wrong: the page has a word that
-// stands for it, which is good for its sender alone. The password itself is on no page.
+// TestForm_RemembersPasswordAsToken checks that a user need not retype a password because another
+// field was invalid. The page carries a token for the password, which is valid only for the same
+// client. The password itself is never on a page.
 func TestForm_RemembersPasswordAsToken(t *testing.T) {
 	w := newTestEnv(t)
 	b := w.newBrowser()
@@ -76,7 +80,8 @@ func TestForm_RemembersPasswordAsToken(t *testing.T) {
 	w.newLoggedInBrowser("ada")
 }
 
-// TestForm_ForgetsConfirmationPassword: a password that proves who is at the screen is typed each time.
+// TestForm_ForgetsConfirmationPassword checks that a password that confirms who is at the screen
+// must be typed every time.
 func TestForm_ForgetsConfirmationPassword(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
@@ -86,7 +91,8 @@ func TestForm_ForgetsConfirmationPassword(t *testing.T) {
 	}
 }
 
-// TestForm_KeepsClearedFieldEmpty: a field that somebody emptied does not fill itself again.
+// TestForm_KeepsClearedFieldEmpty checks that a field that the user has cleared is not refilled
+// with its stored value.
 func TestForm_KeepsClearedFieldEmpty(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	b.post("/box", "given", "500", "upload", "", "from", "", "until", "")
@@ -94,7 +100,8 @@ func TestForm_KeepsClearedFieldEmpty(t *testing.T) {
 	assertContains(t, body, `name="given" type="text" value=""`, `name="upload" type="text" value="many"`)
 }
 
-// TestForm_ReturnsAfterExpiredSession: whoever logs in again is back where the form was.
+// TestForm_ReturnsAfterExpiredSession checks that a user who submits a form after the session has
+// ended is sent back to that form after logging in.
 func TestForm_ReturnsAfterExpiredSession(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	delete(b.cookies, sessionCookieName)
@@ -106,7 +113,8 @@ func TestForm_ReturnsAfterExpiredSession(t *testing.T) {
 	assertContains(t, body, `name="to" value=""`)
 }
 
-// TestLogin_ExplainsNotSecureWarning beside a password, where browsers warn, and only there.
+// TestLogin_ExplainsNotSecureWarning checks that the browser's "not secure" warning is explained
+// next to a password field, but only at addresses where browsers show it.
 func TestLogin_ExplainsNotSecureWarning(t *testing.T) {
 	w := newTestEnv(t)
 	w.createCircle()

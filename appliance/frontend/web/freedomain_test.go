@@ -10,7 +10,7 @@ import (
 	"redhen/appliance/public/domain"
 )
 
-// fakeFreeDomainProvider gives a free name to whoever reads "12H45" in its picture.
+// fakeFreeDomainProvider registers a free domain for any user who solves its captcha with "12H45".
 type fakeFreeDomainProvider struct {
 	offline            bool
 	pendingRequest     *domain.PendingSignup
@@ -46,8 +46,9 @@ func (g *fakeFreeDomainProvider) PendingSignup() (w domain.PendingSignup, ok boo
 
 func (g *fakeFreeDomainProvider) ClearSignup() error { g.pendingRequest = nil; return nil }
 
-// Rule: a free name asks for what a person has in mind and at hand; what was typed stays when
-// the letters were misread, and the page says what to do next.
+// TestFreeDomain_RegistersWithCaptcha checks that registering a free domain asks only for what a
+// user knows or has at hand. The typed values are kept when the captcha was misread, and the page
+// says what to do next.
 func TestFreeDomain_RegistersWithCaptcha(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	body, _ := b.get("/circle/name")

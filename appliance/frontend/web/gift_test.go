@@ -14,8 +14,9 @@ import (
 	"redhen/provision/seed"
 )
 
-// TestGift_CreatesPrivateSettingsAndCard: a keeper makes a box for a friend; the settings hold the ticket, the card
-// holds the code, and nobody else fetches them.
+// TestGift_CreatesPrivateSettingsAndCard checks that a keeper can prepare a box for a friend. The
+// settings file contains the ticket, the printed card contains the code, and no other user can
+// download either.
 func TestGift_CreatesPrivateSettingsAndCard(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	body, code := b.post("/invite/gift", "invitee", "", "house", "Quay Cottage")
@@ -67,7 +68,8 @@ func TestGift_CreatesPrivateSettingsAndCard(t *testing.T) {
 	}
 }
 
-// TestGift_CustomizesImagerManifest: it comes back with the house in it; anything else is refused.
+// TestGift_CustomizesImagerManifest checks that an uploaded Raspberry Pi Imager manifest is
+// returned with the name of the house added, and that any other file is rejected.
 func TestGift_CustomizesImagerManifest(t *testing.T) {
 	_, b := newTwoHouseEnv(t)
 	b.post("/invite/gift", "invitee", "Dora", "house", "Quay Cottage")
@@ -86,7 +88,7 @@ func TestGift_CustomizesImagerManifest(t *testing.T) {
 	}
 }
 
-// fakeCardWriter writes cards, when it is let.
+// fakeCardWriter fakes writing SD cards. A write blocks until the test sends its result.
 type fakeCardWriter struct {
 	cards         []flash.Target
 	writeResults  chan error
@@ -114,8 +116,9 @@ func (o *fakeCardWriter) WriteCard(ctx context.Context, to flash.Target, s seed.
 	}
 }
 
-// TestGift_BoxWritesSDCard: only what looks like a card, only when that was said to be
-// well, one at a time, and by the keeper of the box; what came of it is said in words.
+// TestGift_BoxWritesSDCard checks that the box writes only to a device that looks like an SD card,
+// only after confirmation, one card at a time, and only for its keeper. The page explains the
+// result.
 func TestGift_BoxWritesSDCard(t *testing.T) {
 	o := &fakeCardWriter{writeResults: make(chan error), startedWrites: make(chan string, 1), cards: []flash.Target{{Path: "/dev/sdb", Description: "card SD32G, 29.7 GiB", LooksLikeCard: true, HasBoxData: true}, {Path: "/dev/sda", Description: "disk"}}}
 	w := newTestEnvWith(t, func(c *Config) { c.Maintenance.CardWriter = o })

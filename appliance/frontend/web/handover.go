@@ -10,7 +10,7 @@ import (
 	"redhen/provision/ident"
 )
 
-// mountHandover serves the pages on which a box gets another keeper.
+// mountHandover registers the pages on which a box is handed over to another keeper.
 func (s *Server) mountHandover() {
 	if s.cfg.Handover != nil {
 		s.handoverPages = &handoverui.Pages{Handover: s.cfg.Handover, CodeChecker: NewClaimPolicy("", 0, nil).WithAltCode(s.cfg.Handover.CheckPresenceCode), CodeInTerminal: s.cfg.Maintenance.Updates == nil}
@@ -18,7 +18,8 @@ func (s *Server) mountHandover() {
 	}
 }
 
-// handoverCards are what whoever looks has to do, or to know, about who keeps a box.
+// handoverCards returns the cards that tell the current user what to do or know about the handover
+// of a box.
 func (q *request) handoverCards() (list []actionCard) {
 	if q.handoverPages == nil {
 		return nil
@@ -29,7 +30,8 @@ func (q *request) handoverCards() (list []actionCard) {
 	return list
 }
 
-// recordUserActivity takes a page that somebody opens for a sign of life. What a page fetches by itself is none.
+// recordUserActivity records that the user is alive when they open a page. Requests that a page
+// makes by itself do not count.
 func (s *Server) recordUserActivity(q *page.Request) {
 	opened := strings.Contains(q.R.Header.Get("Accept"), "text/html") && q.R.Method != http.MethodHead
 	if s.cfg.Handover != nil && opened {
@@ -37,13 +39,14 @@ func (s *Server) recordUserActivity(q *page.Request) {
 	}
 }
 
-// lacksSigningKey reports whether whoever looks keeps a box, and cannot sign.
+// lacksSigningKey reports whether the current user keeps a box but has no key to sign with.
 func (q *request) lacksSigningKey() bool {
 	acc, err := q.cfg.Circle.Account(q.User.LoginName)
 	return err == nil && q.IsKeeper() && len(acc.SealedKey) == 0
 }
 
-// handoverState is who keeps what; false where no word comes back, or that is not known.
+// handoverState returns the state of keepers and handovers. The boolean is false if a keeper's
+// ability to sign cannot be restored in this circle, or if that is unknown.
 func (q *request) handoverState() (handover.State, bool) {
 	if q.cfg.Handover == nil {
 		return handover.State{}, false
@@ -52,7 +55,8 @@ func (q *request) handoverState() (handover.State, bool) {
 	return s, err == nil && len(s.OutdatedBoxes) == 0
 }
 
-// canIssueResetLink reports whether a link of whoever looks would lead somebody to a new password.
+// canIssueResetLink reports whether a reset link from the current user would let target set a new
+// password.
 func (q *request) canIssueResetLink(target ident.AccountID) bool {
 	return q.cfg.Handover == nil || q.cfg.Handover.CanIssueResetLink(q.User.Account, target)
 }

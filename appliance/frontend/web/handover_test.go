@@ -11,8 +11,9 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Rule: at level 1 nothing new is stored, and the pages say whose box is in the way. A password from
-// then is set again afterwards, since nobody knows who helped.
+// TestHandover_DisabledUntilAllBoxesAreUpdated checks that at format level 1 no handover data is
+// stored, and that the pages name the box that needs an update. A password that was reset at that
+// level must be reset again afterwards, because there is no record of who assisted with it.
 func TestHandover_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	w := newTestEnvWith(t, func(c *Config) {
 		w := c.Circle.(*testEnv)

@@ -8,7 +8,8 @@ import (
 	"redhen/provision/p2p/localname"
 )
 
-// handleRoot is what a person sees first: of a fresh box, of redhen.local, of their circle.
+// handleRoot serves "/". Depending on the state of the box and the request, that is the setup page
+// of an unclaimed box, the landing page of redhen.local, a redirect, or the user's home page.
 func (q *request) handleRoot() error {
 	switch {
 	case !q.cfg.Circle.IsClaimed():
@@ -28,16 +29,18 @@ func (q *request) handleRoot() error {
 	return q.renderHome()
 }
 
-// landingBody is what redhen.local shows: this box, and the others of the house.
+// landingBody is the template data of the page at redhen.local. It shows this box and the other
+// boxes of the house.
 type landingBody struct {
 	page.BoxNames
 	Home        string
 	NearbyBoxes []nearbyBoxLink
 }
 
+// nearbyBoxLink is a link to another box on the same network.
 type nearbyBoxLink struct{ Name, URL string }
 
-// listNearbyBoxes lists the other boxes on this network by their own names.
+// listNearbyBoxes lists the other boxes on this network, with URLs that use their own host names.
 func (q *request) listNearbyBoxes() (list []nearbyBoxLink) {
 	r := q.cfg.Circle.Roster()
 	for _, id := range q.cfg.NearbyBoxes() {
@@ -49,14 +52,14 @@ func (q *request) listNearbyBoxes() (list []nearbyBoxLink) {
 	return list
 }
 
-// homeBody is the first page of somebody who is logged in. Its two parts are kept up to date
-// each by itself, so that the news never waits for the things.
+// homeBody is the template data of a logged-in user's home page. Its two parts are refreshed
+// independently, so that the status never waits for the user's photos and files.
 type homeBody struct {
 	StatusPanel  homeStatus
 	ContentPanel homeContent
 }
 
-// homeStatus is the calm line, and what a person has to do.
+// homeStatus is the status summary and the user's action cards.
 type homeStatus struct {
 	Summary     status.Summary
 	ActionCards []actionCard
@@ -75,10 +78,10 @@ func (q *request) loadHomeStatus() homeStatus {
 	if slices.ContainsFunc(cards, func(d actionCard) bool {
 		return slices.Contains(d.faultSpaces, q.User.LoginName) && summary.LinksToFault(status.Fault{Code: d.faultCode})
 	}) {
-		summary.Action = status.ActionNone // the note below it has the button
+		summary.Action = status.ActionNone // the card below the summary has the button
 	}
 	severe := r.UrgentFaults(slices.DeleteFunc(faults, summary.LinksToFault))
-	if len(severe) > 0 { // one note for all: the circle's page has each with its help
+	if len(severe) > 0 { // one card covers them all; the circle page lists each with its help text
 		d := actionCard{Key: "faults", Head: severe[0].Description, Text: severe[0].DataLoss, Path: status.FaultsPath, Button: q.Translate("home.do.help")}
 		if len(severe) > 1 {
 			d.Text += " " + q.Translate("home.more", "n", len(severe)-1)
@@ -96,6 +99,7 @@ func (q *request) renderHome() error {
 	return q.Render("home", page.Page{Title: q.Translate("nav.home"), ActiveTab: "home", Body: body, AutoUpdates: true, Wide: true, ExtraStylesheet: "home.css"})
 }
 
+// handleLiveHomeStatus serves live updates of the status part of the home page.
 func (q *request) handleLiveHomeStatus() error {
 	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
 		html, err := q.RenderFragment("home", "live", q.loadHomeStatus())
@@ -103,6 +107,7 @@ func (q *request) handleLiveHomeStatus() error {
 	})
 }
 
+// handleLiveHomeContent serves live updates of the content part of the home page.
 func (q *request) handleLiveHomeContent() error {
 	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
 		html, err := q.RenderFragment("home", "things", q.loadHomeContent(homeLiveContentTimeout))

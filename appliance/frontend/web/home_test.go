@@ -26,14 +26,16 @@ func newThreeHouseEnv(t *testing.T) (*testEnv, *testBrowser) {
 	return w, b
 }
 
-// fetchHomeContent is what Home's script is given of them.
+// fetchHomeContent returns the HTML that the home page's script receives for the user's photos and
+// files.
 func (b *testBrowser) fetchHomeContent() string {
 	r := httptest.NewRequest("GET", "/live/home/things", nil)
 	r.Header.Set("Accept", "text/html")
 	return b.readBody(b.do(r))
 }
 
-// Rule: Home has one line about the houses, also when one of them is away.
+// TestHome_SummarizesHousesInOneLine checks that the home page has a one-line summary of the
+// houses, even when one is offline. The details are on the circle page.
 func TestHome_SummarizesHousesInOneLine(t *testing.T) {
 	w, b := newThreeHouseEnv(t)
 	w.offlineBoxes[testBoxKey(3).BoxID()] = true
@@ -44,7 +46,8 @@ func TestHome_SummarizesHousesInOneLine(t *testing.T) {
 	assertContains(t, b.firstLiveEvent("/live/circle"), `class="house away"`, "joined the circle", "Ben Carter", "last seen")
 }
 
-// Rule: grave faults are one note with one button, which leads to where they are told in full.
+// TestHome_CombinesSevereFaultsInOneCard checks that all severe faults are shown as one card with
+// one button, which leads to their full descriptions.
 func TestHome_CombinesSevereFaultsInOneCard(t *testing.T) {
 	w, b := newThreeHouseEnv(t)
 	w.node.statusesFunc = func() []raftnode.Status {
@@ -72,7 +75,8 @@ func (w *testEnv) noticesFor(login string, in *i18n.Translator) []status.Notific
 	return list
 }
 
-// Rule: an app is told each matter once, by a key that neither language nor day changes.
+// TestNotices_HaveUniqueStableKeys checks that an app is notified of each issue once, under a key
+// that depends on neither the language nor the date.
 func TestNotices_HaveUniqueStableKeys(t *testing.T) {
 	w, ada := newThreeHouseEnv(t)
 	w.offlineBoxes[testBoxKey(3).BoxID()] = true
@@ -104,7 +108,8 @@ func TestHome_ShowsRecentFiles(t *testing.T) {
 	assertContains(t, b.fetchHomeContent(), "Changed last", `href="/files/ada/%3Cb%3E100%25%20%231.txt"`, "&lt;b&gt;100% #1.txt")
 }
 
-// unreachableSpace is a space at a house that says nothing, until it is given up.
+// unreachableSpace is a space in a house that does not respond. Its reads block until the test
+// closes the channel, and then fail.
 type unreachableSpace struct {
 	space.Store
 	unblock <-chan struct{}
@@ -128,7 +133,8 @@ func (f unreachableSpace) Space(_ context.Context, who ident.AccountID, _ string
 	return space.New(space.Config{Store: f, Account: who}), nil
 }
 
-// Rule: the calm line waits for no file, and whose space is out of reach is not told that it is empty.
+// TestHome_RendersWhileSpaceIsUnreachable checks that the status summary does not wait for files,
+// and that an unreachable space is not presented as empty.
 func TestHome_RendersWhileSpaceIsUnreachable(t *testing.T) {
 	unblock := make(chan struct{})
 	w := newTestEnvWith(t, func(c *Config) { c.Spaces = unreachableSpace{spacetest.New(t), unblock} })

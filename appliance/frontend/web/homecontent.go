@@ -16,30 +16,35 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// How long things are waited for: by the page, which has the calm line to show, and by its script.
+// These timeouts limit the wait for a user's photos and files. The first applies to the home page
+// itself, which must show the status summary promptly. The second applies to the live updates that
+// the page's script requests.
 const (
 	homePageContentTimeout = 200 * time.Millisecond
 	homeLiveContentTimeout = 3 * time.Second
 )
 
-// How many photos Home shows.
+// These limits say how many photos the home page shows: the newest ones, and those from this week
+// in earlier years.
 const (
 	maxNewestPhotos = 24
 	maxPhotosOfWeek = 8
 )
 
-// homeContent is what Home shows of a person's own, and what others show them.
+// homeContent is what the home page shows of a user's own photos and files, and of what others
+// share with the user.
 type homeContent struct {
 	photosui.PhotoSummary
-	UnavailableText    string // why there is nothing yet
-	Lost               bool   // and nothing can be added
+	UnavailableText    string // explains why there is no content yet
+	Lost               bool   // the user's space is lost, so nothing can be added either
 	Files              []recentFileRow
 	Onboarding         *onboardingChecklist
-	OfferEmergencyCard bool // of the card for the fridge
+	OfferEmergencyCard bool // offer to print the emergency card
 	SharedAlbums       albumsui.SharedAlbums
 	Sites              []filesui.SiteLink
 }
 
+// recentFileRow is one file in the home page's list of recently changed files.
 type recentFileRow struct{ Name, URL, Kind, Where, When string }
 
 func (q *request) loadHomeContent(timeout time.Duration) homeContent {
@@ -53,7 +58,7 @@ func (q *request) loadHomeContent(timeout time.Duration) homeContent {
 	return t
 }
 
-// orphanedAlbumCards asks a keeper about albums that have nobody left.
+// orphanedAlbumCards returns a card that asks a keeper about albums that have no members left.
 func (q *request) orphanedAlbumCards() []actionCard {
 	if q.albumPages == nil {
 		return nil
@@ -64,8 +69,10 @@ func (q *request) orphanedAlbumCards() []actionCard {
 	return nil
 }
 
+// loadOwnContent loads the user's own photos, recent files and onboarding checklist. It waits at
+// most timeout for the user's space.
 func (q *request) loadOwnContent(timeout time.Duration) (t homeContent) {
-	if reason := q.checkOwnSpaceLost(); reason != nil { // what was seen last is remembered, and would be shown
+	if reason := q.checkOwnSpaceLost(); reason != nil { // check first, or the cached content would be shown
 		return q.unavailableContent(reason)
 	}
 	ctx, cancel := context.WithTimeout(q.R.Context(), timeout)
@@ -94,7 +101,8 @@ func (q *request) loadOwnContent(timeout time.Duration) (t homeContent) {
 	return t
 }
 
-// photoOverviewLoader goes on when the request has ended, and so has a copy of it that cannot answer.
+// photoOverviewLoader returns a function that loads the user's photo overview. The function may
+// outlive the request, so it uses a copy of the request that has no response writer.
 func (q *request) photoOverviewLoader() recent.LoadFunc[photosui.PhotoSummary] {
 	detached, pages := *q.Request, q.photoPages
 	detached.W, detached.R = nil, q.R.WithContext(q.R.Context())
@@ -116,9 +124,10 @@ func (q *request) loadOnboardingProgress(t homeContent) onboardingProgress {
 	return b
 }
 
-// checkOwnSpaceLost says why no house of the circle has the files of whoever looks; nil if one has.
+// checkOwnSpaceLost returns the reason why no house of the circle has the current user's files, or
+// nil if a house has them.
 func (q *request) checkOwnSpaceLost() error {
-	r, _ := q.statusReport() // an empty one has no spaces
+	r, _ := q.statusReport() // on error, the empty report has no spaces
 	switch s, _ := r.SpaceByName(q.User.LoginName); {
 	case len(s.OtherSideHouses) > 0:
 		return space.ErrSpaceLeftInSplit
@@ -128,6 +137,7 @@ func (q *request) checkOwnSpaceLost() error {
 	return nil
 }
 
+// unavailableContent returns content that only explains why the user's files cannot be shown.
 func (q *request) unavailableContent(reason error) homeContent {
 	if errors.Is(reason, context.DeadlineExceeded) {
 		return homeContent{UnavailableText: q.Translate("home.coming")}

@@ -14,12 +14,13 @@ import (
 	"redhen/provision/ticket"
 )
 
-// inviteBoxBody is the page from which a friend's box is invited.
+// inviteBoxBody is the template data of the page from which a keeper invites a friend's box.
 type inviteBoxBody struct {
 	Open    []validTicketRow
 	Waiting []joinRequest
 }
 
+// validTicketRow is the template data for a ticket that is unused and has not expired.
 type validTicketRow struct{ ID, Until string }
 
 func (q *request) handleInviteBoxPage() error {
@@ -39,19 +40,22 @@ func (q *request) handleInviteBoxPage() error {
 	return q.Render("invite-box", page.Page{Title: q.Translate("invite.box.title"), ActiveTab: "circle", Body: body, AutoUpdates: true})
 }
 
-// ticketView is an invite that this person made: a code for a friend who is here, or a line
-// for one who is at home.
+// ticketView is a ticket that the current user has created. It is shown as a QR code for a friend
+// who is present, or as a link to send to a friend who is at home.
 type ticketView struct {
 	ID, Link, Text, Until string
-	QR                    template.HTML // empty for a line
-	Message               string        // what is sent: a sentence with the line in it
-	Image                 string        // which redhen the new box is to have; empty: any
+	QR                    template.HTML // empty if the ticket is sent as a link
+	Message               string        // the text to send: a sentence that contains the link
+	Image                 string        // says which redhen image the new box needs; empty if any will do
 }
 
-// ticketLinkTTL is how long a line holds: it is read later than a code, and the box has to be
-// plugged in first. Whoever comes with it is asked about as with any other invite.
+// ticketLinkTTL is how long a ticket that is sent as a link is valid. A link is read later than a
+// QR code, and the friend has to plug in the box first. A box that presents the ticket still needs
+// approval, as with any other ticket.
 const ticketLinkTTL = 24 * time.Hour
 
+// handleInviteBox creates a ticket with which a friend's box can join, and redirects to the page
+// that shows it.
 func (q *request) handleInviteBox() error {
 	if !q.IsKeeper() {
 		return q.RenderKeepersOnly()
@@ -77,16 +81,18 @@ func (q *request) handleInviteBox() error {
 	return nil
 }
 
-// SMSURL begins a text message on this phone (RFC 5724).
+// SMSURL returns a URL that starts a text message with the invitation (RFC 5724).
 func (s ticketView) SMSURL() template.URL {
 	return template.URL("sms:?&body=" + escapeMessageBody(s.Message))
 }
 
-// MailtoURL begins a mail (RFC 6068).
+// MailtoURL returns a URL that starts an email with the invitation (RFC 6068).
 func (s ticketView) MailtoURL() template.URL {
 	return template.URL("mailto:?body=" + escapeMessageBody(s.Message))
 }
 
+// escapeMessageBody percent-encodes text for an sms: or mailto: URL, where a space must be written
+// as %20.
 func escapeMessageBody(text string) string {
 	return strings.ReplaceAll(url.QueryEscape(text), "+", "%20")
 }
@@ -99,7 +105,8 @@ func (s *ticketView) addQRCode() error {
 	return err
 }
 
-// addInviteMessage gives the invite the words that go with it: who invites, to what, and where.
+// addInviteMessage fills in the link and the message of a ticket. They say who is inviting, to
+// which circle, and in which house.
 func (q *request) addInviteMessage(t ticket.Ticket, s *ticketView) error {
 	acc, err := q.cfg.Circle.Account(q.User.LoginName)
 	if err != nil {
@@ -108,15 +115,16 @@ func (q *request) addInviteMessage(t ticket.Ticket, s *ticketView) error {
 	b := q.LocalBoxNames()
 	s.Link = t.LinkWithSender(ticket.Sender{Person: page.FullName(acc), Circle: b.Circle, House: b.House})
 	s.Message = q.Translate("ticket.message", "name", page.FullName(acc), "circle", b.Circle, "image", s.Image, "link", s.Link)
-	s.Message = strings.Join(strings.Fields(s.Message), " ") // no gap where any image will do
+	s.Message = strings.Join(strings.Fields(s.Message), " ") // remove the double space left by an empty image hint
 	return nil
 }
 
-// ticketBody is an invite with the boxes that wait.
+// ticketBody is the template data of the page that shows a ticket and the boxes that are waiting
+// for approval.
 type ticketBody struct {
 	ticketView
 	Waiting          []joinRequest
-	UnclaimedBoxURLs []string // pages of boxes here that belong to nobody yet
+	UnclaimedBoxURLs []string // base URLs of unclaimed boxes on this network
 }
 
 func (q *request) handleTicketPage() error {
@@ -132,6 +140,7 @@ func (q *request) handleTicketPage() error {
 	return q.Render("ticket", page.Page{Title: q.Translate("invite.box.title"), ActiveTab: "circle", Body: ticketBody{t, waiting, q.unclaimedBoxURLs()}, AutoUpdates: true})
 }
 
+// handleLiveJoinRequests serves live updates of the list of boxes that are waiting for approval.
 func (q *request) handleLiveJoinRequests() error {
 	if !q.IsKeeper() {
 		return q.RenderKeepersOnly()
@@ -146,7 +155,7 @@ func (q *request) handleLiveJoinRequests() error {
 	})
 }
 
-// handleJoinDecision lets a waiting box in, or does not.
+// handleJoinDecision approves or rejects a box that is waiting to join.
 func (q *request) handleJoinDecision() error {
 	if !q.IsKeeper() {
 		return q.RenderKeepersOnly()

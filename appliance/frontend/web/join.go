@@ -14,30 +14,31 @@ import (
 	"redhen/provision/ticket"
 )
 
-// joinTracker is the one try of this box to join a circle.
+// joinTracker tracks this box's attempt to join a circle. Only one attempt runs at a time.
 type joinTracker struct {
 	startRequests chan joinAttempt
 
-	mu              sync.Mutex // guards what follows
+	mu              sync.Mutex // guards the fields below
 	running         bool
-	lastAttempt     joinAttempt       // the last one
-	formValues      map[string]string // as it was filled in
+	lastAttempt     joinAttempt       // the most recent attempt
+	formValues      map[string]string // the form values of that attempt, without the password
 	progress        pair.JoinProgress
 	err             error
-	cancel          func()        // ends the try that is under way; nil until it has begun
-	cancelRequested bool          // it is to end as soon as it begins
-	changed         chan struct{} // closed and renewed at every change
+	cancel          func()        // cancels the running attempt; nil until it has started
+	cancelRequested bool          // cancel the attempt as soon as it starts
+	changed         chan struct{} // closed and replaced on every change
 }
 
+// joinAttempt holds the parameters of one attempt to join a circle.
 type joinAttempt struct {
 	ticket        string
 	place         circle.BoxLocation
 	user          circle.UserDetails
 	clientAddr    netip.Addr
-	autoLoginCode string // by which whoever asked for it arrives; see arrivals
+	autoLoginCode string // the auto-login code of the user who asked to join; see pendingLoginStore
 }
 
-// isDuplicateOf reports whether somebody sent one form twice.
+// isDuplicateOf reports whether a and b come from the same form, submitted twice.
 func (a joinAttempt) isDuplicateOf(b joinAttempt) bool {
 	b.autoLoginCode = a.autoLoginCode
 	return a == b
@@ -47,7 +48,7 @@ func newJoinTracker() *joinTracker {
 	return &joinTracker{startRequests: make(chan joinAttempt), changed: make(chan struct{})}
 }
 
-// update changes the state and wakes the pages that show it.
+// update runs fn with the lock held, and wakes the pages that show the progress.
 func (j *joinTracker) update(fn func()) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -56,8 +57,8 @@ func (j *joinTracker) update(fn func()) {
 	j.changed = make(chan struct{})
 }
 
-// snapshot returns how it stands, the form, a channel that is closed at the next change,
-// and why the last try ended.
+// snapshot returns the progress of the attempt, its form values, a channel that is closed at the
+// next change, and the error with which the last attempt ended.
 func (j *joinTracker) snapshot() (joinProgressBody, map[string]string, <-chan struct{}, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -67,7 +68,7 @@ func (j *joinTracker) snapshot() (joinProgressBody, map[string]string, <-chan st
 	return b, j.formValues, j.changed, j.err
 }
 
-// runJoin joins until it is let in, refused, or ctx ends.
+// runJoin runs one attempt until the box is admitted, the attempt is refused, or ctx is done.
 func (s *Server) runJoin(ctx context.Context, a joinAttempt) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -92,20 +93,21 @@ func (s *Server) runJoin(ctx context.Context, a joinAttempt) {
 	})
 }
 
-// joinProgressBody is what the page shows while the box joins.
+// joinProgressBody is the template data of the page that is shown while the box joins a circle.
 type joinProgressBody struct {
 	Begun, Failed, Retrying, Done bool
-	Known                         bool   // the person has an account of that circle
-	Houses                        string // of the circle
+	Known                         bool   // the user already has an account in that circle
+	Houses                        string // names of the circle's houses
 	Stage                         pair.Stage
 	Circle, Inviter               string
 	Words                         []pair.VerificationWord
 	Home                          string
-	AutoLoginCode, Live           string        // the code of whoever looks, and the address that keeps this up to date
-	Greeting                      *greetingBody // of whoever asked to join; nil for others
+	AutoLoginCode, Live           string        // the viewer's auto-login code, and the URL for live updates of the page
+	Greeting                      *greetingBody // set for the user who asked to join; nil for others
 }
 
-// CurrentStep is how far it is: 0 looking, 1 waiting for a yes, 2 let in, 3 ready.
+// CurrentStep returns the current step: 0 is searching for the inviting box, 1 is waiting for
+// approval, 2 is admitted, and 3 is ready.
 func (b joinProgressBody) CurrentStep() int {
 	if b.Done {
 		return 3
@@ -113,17 +115,17 @@ func (b joinProgressBody) CurrentStep() int {
 	return int(b.Stage)
 }
 
-// alreadyJoinedBody is what a box that is in a circle answers to an invite: it may be meant for
-// another one in this house.
+// alreadyJoinedBody is the template data of the page that a box shows for an invitation when it is
+// already in a circle. The invitation may be meant for another box in this house.
 type alreadyJoinedBody struct {
 	page.BoxNames
 	Home             string
-	UnclaimedBoxURLs []string // addresses of pages
-	MergeURL         string   // that of the page by which the whole circle joins; empty: there is none
+	UnclaimedBoxURLs []string // base URLs of unclaimed boxes on this network
+	MergeURL         string   // URL of the page for merging the whole circle; empty if there is none
 }
 
-// renderAlreadyJoined offers the boxes here that belong to nobody yet. The invite stands in the
-// fragment of the address, which nobody but the browser sees: the script hands it on.
+// renderAlreadyJoined offers the invitation to the unclaimed boxes on this network. The ticket is
+// in the URL fragment, which only the browser sees, so the page's script passes it on.
 func (q *request) renderAlreadyJoined() error {
 	if q.cfg.Circle.HasRetired() {
 		q.Redirect("/box/retire")
@@ -136,7 +138,7 @@ func (q *request) renderAlreadyJoined() error {
 	return q.Render("taken", page.Page{Title: q.Translate("taken.title"), AutoUpdates: true, Body: body})
 }
 
-// unclaimedBoxURLs are the pages of boxes here that belong to nobody yet.
+// unclaimedBoxURLs returns the base URLs of the unclaimed boxes on this network.
 func (q *request) unclaimedBoxURLs() (list []string) {
 	for _, a := range q.cfg.UnclaimedBoxes(q.R.Context()) {
 		if a.IsPrivate() || a.IsLinkLocalUnicast() {
@@ -146,6 +148,7 @@ func (q *request) unclaimedBoxURLs() (list []string) {
 	return list
 }
 
+// handleStartJoin validates the join form and starts an attempt to join.
 func (q *request) handleStartJoin() error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -168,6 +171,8 @@ func (q *request) handleStartJoin() error {
 	return q.submitJoinAttempt(f, joinAttempt{f.Get("ticket"), place, person, q.ClientAddr(), rand.Text()})
 }
 
+// submitJoinAttempt hands the attempt to [Server.Run], unless one is already running, and redirects
+// to the progress page.
 func (q *request) submitJoinAttempt(f *page.Form, a joinAttempt) error {
 	values := maps.Clone(f.Values)
 	delete(values, "password")
@@ -184,8 +189,8 @@ func (q *request) submitJoinAttempt(f *page.Form, a joinAttempt) error {
 	return nil
 }
 
-// autoLoginQuery is what the page of whoever asked to join has at the end of its address: it
-// holds after a reload, where a cookie cannot be.
+// autoLoginQuery returns the query string that identifies the user who asked to join. It survives a
+// reload on hosts where no cookie can be set.
 func autoLoginQuery(code string) string {
 	if code == "" {
 		return ""
@@ -193,8 +198,8 @@ func autoLoginQuery(code string) string {
 	return "?me=" + url.QueryEscape(code)
 }
 
-// tryBegin notes a new try, false while one is under way. The code is that of the sender,
-// empty for somebody else's try.
+// tryBegin records a new attempt. It returns false if another one is still running. The returned
+// code is the sender's auto-login code, or empty if the running attempt belongs to someone else.
 func (j *joinTracker) tryBegin(filled map[string]string, a joinAttempt) (code string, begun bool) {
 	j.update(func() {
 		if begun = !j.running; begun {
@@ -208,7 +213,7 @@ func (j *joinTracker) tryBegin(filled map[string]string, a joinAttempt) (code st
 	return code, begun
 }
 
-// handleCancelJoin ends the try, so that another form can be filled in.
+// handleCancelJoin cancels the running attempt, so that the user can fill in the form again.
 func (q *request) handleCancelJoin() error {
 	q.joinTracker.mu.Lock()
 	cancel := q.joinTracker.cancel
@@ -235,6 +240,8 @@ func (q *request) handleJoinProgressPage() error {
 	return q.Render("joining", page.Page{Title: q.Translate(title), Body: b, AutoUpdates: !b.Done})
 }
 
+// joinProgress returns the progress as the sender of the request sees it, and a channel that is
+// closed at the next change.
 func (q *request) joinProgress() (joinProgressBody, <-chan struct{}) {
 	b, _, change, _ := q.joinTracker.snapshot()
 	b.Done, b.Home = q.cfg.Circle.IsClaimed() && !b.Failed, q.BaseURL()+"/login"
@@ -243,12 +250,13 @@ func (q *request) joinProgress() (joinProgressBody, <-chan struct{}) {
 	if g, ok := q.greetingFor(me); ok {
 		b.Greeting = &g
 	} else if q.joinTracker.isRunningFor(me) {
-		b.Done = false // in a moment
+		b.Done = false // the attempt is about to finish
 	}
 	return b, change
 }
 
-// lastPasswordFor is the password of the last try, for the page of whoever typed it.
+// lastPasswordFor returns the password of the last attempt, but only for the code and the client
+// address of the user who typed it.
 func (j *joinTracker) lastPasswordFor(code string, from netip.Addr) string {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -258,14 +266,15 @@ func (j *joinTracker) lastPasswordFor(code string, from netip.Addr) string {
 	return j.lastAttempt.user.Password
 }
 
-// isRunningFor reports whether the try of whoever has this code is under way.
+// isRunningFor reports whether the attempt with the given auto-login code is still running.
 func (j *joinTracker) isRunningFor(code string) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.running && code == j.lastAttempt.autoLoginCode
 }
 
-// handleLiveJoinProgress keeps the page up to date until the try has ended: then all of the page is another.
+// handleLiveJoinProgress serves live updates of the progress page. Once the attempt has ended, it
+// makes the browser reload the whole page.
 func (q *request) handleLiveJoinProgress() error {
 	if b, _ := q.joinProgress(); (b.Done || b.Failed || !b.Begun) && q.RedirectScriptPoll("/joining"+autoLoginQuery(b.AutoLoginCode)) {
 		return nil

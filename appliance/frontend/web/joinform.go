@@ -18,15 +18,16 @@ import (
 	"redhen/provision/ticket"
 )
 
-// joinFormBody is the page on which a fresh box answers an invite: it begins with who invites, to
-// which circle, and where that is.
+// joinFormBody is the template data of the form with which an unclaimed box accepts an invitation.
+// The page begins with who is inviting, to which circle, and in which house.
 type joinFormBody struct {
 	claimBody
-	From      ticket.Sender // as the line says; nobody has vouched for it
-	HasTicket bool          // the invite is filled in already
+	From      ticket.Sender // taken from the link, and not verified
+	HasTicket bool          // the ticket field is already filled in
 }
 
-// Words are the fields that keep From while the form is sent.
+// Words returns the names of the hidden fields that carry the inviter's details through a form
+// submission.
 func (joinFormBody) Words() []string { return []string{"by", "circle", "at"} }
 
 func (q *request) handleJoinPage() error {
@@ -39,7 +40,7 @@ func (q *request) handleJoinPage() error {
 		f = q.NewFormWithValues(maps.Clone(filled))
 		f.Values["password"] = q.joinTracker.lastPasswordFor(q.R.FormValue("me"), q.ClientAddr())
 		switch {
-		case errors.Is(err, context.Canceled): // the person did that
+		case errors.Is(err, context.Canceled): // the user cancelled the attempt
 		case !f.SetError(err, "ticket", "house", "box", "login", "password"):
 			f.Error = q.Translate("error.join")
 		}
@@ -59,14 +60,16 @@ func (q *request) renderJoin(f *page.Form) error {
 	return q.Render("join", page.Page{Title: q.Translate("join.title"), Form: f, Body: b})
 }
 
-// invitePreviewTimeout is how long a page waits for the friend's box.
+// invitePreviewTimeout is how long the preview of an invitation waits for the inviting box.
 const invitePreviewTimeout = 20 * time.Second
 
-// invitePreviewBody is what the friend's box says of its circle, or why the invite is good no more.
+// invitePreviewBody is what the inviting box reports about its circle, or the reason why the ticket
+// is invalid.
 type invitePreviewBody struct{ Circle, Houses, Wrong string }
 
-// handleInvitePreview asks the friend's box where an invite leads, for a page that has one. Whoever may not
-// claim the box has it ask nobody.
+// handleInvitePreview asks the inviting box which circle a ticket leads to, and responds with an
+// HTML fragment for the join form. It contacts no box for a client that may not claim this box
+// without the setup code.
 func (q *request) handleInvitePreview() error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -82,7 +85,7 @@ func (q *request) handleInvitePreview() error {
 	b := invitePreviewBody{Circle: preview.CircleName, Houses: formatHouseNames(preview.CircleInfo)}
 	if refusal, ok := errors.AsType[*pair.RefusalError](err); ok {
 		_, b.Wrong, _ = page.FormErrorMessage(q.Translator, refusal)
-	} else if err != nil { // not in reach now, or no invite: the form says so when it is sent
+	} else if err != nil { // the box is unreachable or the ticket is malformed; submitting the form reports that
 		q.W.WriteHeader(http.StatusNoContent)
 		return nil
 	}
@@ -95,7 +98,7 @@ func (q *request) handleInvitePreview() error {
 	return nil
 }
 
-// formatHouseNames names the houses of a circle.
+// formatHouseNames returns the names of a circle's houses, separated by commas.
 func formatHouseNames(g pair.CircleInfo) string {
 	var names []string
 	for _, h := range g.Houses {
@@ -104,13 +107,14 @@ func formatHouseNames(g pair.CircleInfo) string {
 	return strings.Join(names, ", ")
 }
 
-// handleTicketPhoto reads the ticket from a photo of its code. All else that was filled in stays.
+// handleTicketPhoto reads the ticket from a photo of its QR code. The other values of the form are
+// preserved.
 func (q *request) handleTicketPhoto() error {
 	if q.cfg.Circle.IsClaimed() {
 		return q.renderAlreadyClaimed()
 	}
 	select {
-	case q.qrDecodeSlot <- struct{}{}: // one at a time: a photo takes much memory
+	case q.qrDecodeSlot <- struct{}{}: // decode one photo at a time, because that takes a lot of memory
 		defer func() { <-q.qrDecodeSlot }()
 	case <-q.R.Context().Done():
 		return q.R.Context().Err()
@@ -135,7 +139,8 @@ func (q *request) handleTicketPhoto() error {
 
 var errNoPhoto = errors.New("no photo was chosen")
 
-// readPhotoForm reads a form with a photo of a code in it.
+// readPhotoForm reads a multipart form that has a photo of a QR code. It returns the other fields
+// and the decoded text.
 func (q *request) readPhotoForm() (values map[string]string, text string, err error) {
 	values, err = map[string]string{}, errNoPhoto
 	q.R.Body = http.MaxBytesReader(q.W, q.R.Body, qr.MaxBytes+page.MaxFormBytes)
@@ -147,10 +152,10 @@ func (q *request) readPhotoForm() (values map[string]string, text string, err er
 	for {
 		part, readErr := mr.NextPart()
 		if readErr != nil {
-			return values, text, err // the end, or as far as it came
+			return values, text, err // the form has ended, or was cut short
 		}
 		if part.FileName() != "" {
-			if err = budget.Reserve(q.R.Context(), budget.TotalBytes); err == nil { // a photo and its pixels
+			if err = budget.Reserve(q.R.Context(), budget.TotalBytes); err == nil { // memory for the photo and its decoded pixels
 				text, err = qr.Decode(part)
 			}
 			continue
@@ -159,7 +164,8 @@ func (q *request) readPhotoForm() (values map[string]string, text string, err er
 	}
 }
 
-// readTextField notes a field that is no file, as far as there is room; it returns its length.
+// readTextField reads up to limit bytes of a field that is not a file, and stores them in values.
+// It returns the number of bytes read.
 func readTextField(part *multipart.Part, values map[string]string, limit int64) int64 {
 	b, err := io.ReadAll(io.LimitReader(part, limit))
 	if err == nil && part.FormName() != "photo" {

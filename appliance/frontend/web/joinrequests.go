@@ -10,15 +10,16 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// joinRequest is a box that asks to join.
+// joinRequest is the template data for a box that asks to join the circle.
 type joinRequest struct {
 	pair.PendingJoin
-	Keeper      string             // what friends call whose box it is
-	TooOldFault *status.Fault      // instead of all that: it came, and was too old
-	Circle      *mergeui.Applicant // instead of all that: a whole circle asks
+	Keeper      string             // display name of the box's keeper
+	TooOldFault *status.Fault      // if set, replaces the fields above: the box's software was too old to join
+	Circle      *mergeui.Applicant // if set, replaces the fields above: a whole circle asks to merge
 }
 
-// listJoinRequests are the boxes that wait, and those that were too old to.
+// listJoinRequests returns the boxes that were too old to join, the circles that ask to merge, and
+// the boxes that are waiting for approval.
 func (q *request) listJoinRequests() (list []joinRequest, err error) {
 	for _, f := range status.OutdatedJoinerFaults(q.Translator, q.cfg.Inviter.Tickets()) {
 		list = append(list, joinRequest{TooOldFault: &f})
@@ -40,9 +41,10 @@ func (q *request) listJoinRequests() (list []joinRequest, err error) {
 	return list, nil
 }
 
-// applicantKeeperName is what the circle calls the keeper of a box that asks to join, what they call
-// themselves, or else their login name. Nobody has vouched yet for what a stranger sends,
-// so only what could be any name is shown.
+// applicantKeeperName returns the display name of the keeper of a box that asks to join. It prefers
+// the name of the keeper's account in this circle, then the full name in the application, and then
+// the login name. An application is still unverified, so its full name is shown only if it is a
+// valid name.
 func applicantKeeperName(p pair.PendingJoin, accounts []circlestate.Account) string {
 	a := p.Application
 	if name := page.DisplayNames(accounts)[a.Keeper]; p.ExistingKeeper && name != "" {

@@ -5,8 +5,8 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// handleSetUserLanguage has a person be spoken to in the language that they choose, wherever they log in;
-// without one, their browsers decide.
+// handleSetUserLanguage stores the language that a user has chosen. It applies wherever the user
+// logs in. Without a choice, each browser's preference applies.
 func (q *request) handleSetUserLanguage() error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -24,7 +24,7 @@ func (q *request) handleSetUserLanguage() error {
 	return nil
 }
 
-// handleSetBrowserLanguage has this browser be spoken to in another language, while nobody is logged in.
+// handleSetBrowserLanguage sets the language of this browser for the time when nobody is logged in.
 func (q *request) handleSetBrowserLanguage() error {
 	f, err := q.ParseForm()
 	if err != nil {

@@ -16,7 +16,8 @@ import (
 	"redhen/provision/ident"
 )
 
-// newPseudoLanguage is a language in which every text is a few signs and what is filled in.
+// newPseudoLanguage returns a language in which every message consists only of a few symbols and
+// its placeholders.
 func newPseudoLanguage(t *testing.T) *i18n.Translator {
 	t.Helper()
 	var file strings.Builder
@@ -32,7 +33,7 @@ func newPseudoLanguage(t *testing.T) *i18n.Translator {
 	return w
 }
 
-// rawMessage is a text with its holes: nothing is filled in.
+// rawMessage returns a message with its placeholders left unfilled.
 func rawMessage(w *i18n.Translator, key string) string { return w.Translate(key) }
 
 var (
@@ -42,8 +43,8 @@ var (
 	latinWordPattern           = regexp.MustCompile(`[A-Za-z]{2,}`)
 )
 
-// TestPages_HaveNoUntranslatedText: with all texts in another language, no page has a word
-// left that is not the name of somebody or something.
+// TestPages_HaveNoUntranslatedText checks that all text comes from the translation file. With every
+// message replaced, the only words left on any page are proper names.
 func TestPages_HaveNoUntranslatedText(t *testing.T) {
 	w, _ := newTwoHouseEnv(t)
 	w.offlineBoxes[testBoxKey(2).BoxID()] = true
@@ -88,8 +89,9 @@ func TestPages_HaveNoUntranslatedText(t *testing.T) {
 	}
 }
 
-// TestLanguage_UserChoiceAppliesEverywhere: on the page "Me", for every browser of theirs and
-// every other box, and without a choice their browser decides.
+// TestLanguage_UserChoiceAppliesEverywhere checks that the language chosen on the account page
+// applies to all of the user's browsers and at every box. Without a choice, the browser's
+// preference applies.
 func TestLanguage_UserChoiceAppliesEverywhere(t *testing.T) {
 	w, _ := newTwoHouseEnv(t)
 	here, there := w.newLoggedInBrowser("ada"), w.newLoggedInBrowser("ada")
@@ -111,7 +113,7 @@ func TestLanguage_UserChoiceAppliesEverywhere(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	other := langpref.New(w, time.Now) // of another box, which has never heard of it
+	other := langpref.New(w, time.Now) // as on another box, which has not cached the choice
 	if chosen := other.Preferred(t.Context(), ada.ID); chosen == nil || chosen.Lang() != "de" {
 		t.Errorf("another box has %v", chosen)
 	}
@@ -121,7 +123,8 @@ func TestLanguage_UserChoiceAppliesEverywhere(t *testing.T) {
 	}
 }
 
-// TestLanguage_CanBeChosenBeforeLogin: the browser's, or the one that is chosen at the foot of the page.
+// TestLanguage_CanBeChosenBeforeLogin checks that before login the language is the browser's, or
+// the one chosen in the page footer.
 func TestLanguage_CanBeChosenBeforeLogin(t *testing.T) {
 	w, _ := newTwoHouseEnv(t)
 	b := w.newBrowser()

@@ -8,19 +8,20 @@ import (
 	"redhen/provision/qr"
 )
 
-// linkHandout is a page that hands something on: as a picture for a phone's camera, as a letter to
-// send, and as an address for whoever types.
+// linkHandout is the template data of a page that passes a link on in three forms: as a QR code for
+// a phone's camera, as a message to send, and as a short URL to type.
 type linkHandout struct {
 	Name, Until           string
-	House                 string // of this box
-	OnlyAtHouse           string // the same, if the picture opens there alone
+	House                 string // the house of this box
+	OnlyAtHouse           string // the same house, if the QR code only works on its network
 	QR                    template.HTML
 	MessageText, ShortURL string
-	Rows                  int  // of the letter
-	HasOtherHouses        bool // it names other houses
+	Rows                  int  // height of the message's text area
+	HasOtherHouses        bool // the message names other houses
 }
 
-// newLinkHandout makes one for a path. The letter begins with a text of the pages.
+// newLinkHandout returns the handout for a path that is valid for ttl. Its message begins with the
+// translation of messageKey.
 func (q *request) newLinkHandout(name, path, messageKey string, ttl time.Duration) (linkHandout, error) {
 	h := linkHandout{Name: name, Until: q.FormatTime(q.cfg.Now().Add(ttl)), House: q.LocalBoxNames().House, HasOtherHouses: len(q.otherHouseNames()) > 0}
 	localBase, publicBase := q.localBaseURL(), q.publicBaseURL()

@@ -10,19 +10,19 @@ import (
 	"redhen/provision/pair"
 )
 
-// firstLiveEvent returns the first piece that a live address sends.
+// firstLiveEvent returns the first server-sent event of a live update endpoint.
 func (b *testBrowser) firstLiveEvent(path string) string {
 	ctx, end := context.WithCancel(b.t.Context())
 	recorder := disconnectingRecorder{httptest.NewRecorder(), end}
 	r := httptest.NewRequest("GET", path, nil).WithContext(ctx)
 	r.Host = b.host
 	r.AddCookie(&http.Cookie{Name: sessionCookieName, Value: b.cookies[sessionCookieName]})
-	b.env.server.ServeHTTP(recorder, r) // ends when the browser leaves, after the first piece
+	b.env.server.ServeHTTP(recorder, r) // returns when the client disconnects after the first event
 	return recorder.Body.String()
 }
 
-// TestLiveUpdates_CountHousesWithCopies: while copies are made, the line under the title and the
-// drawing of a file say in how many houses everything is already.
+// TestLiveUpdates_CountHousesWithCopies checks that, while copies are being made, the line under
+// the title and the diagram of a file show how many houses already have everything.
 func TestLiveUpdates_CountHousesWithCopies(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
@@ -37,8 +37,8 @@ func TestLiveUpdates_CountHousesWithCopies(t *testing.T) {
 	}
 }
 
-// Rule: the script of the pages holds no connection: each look is a short request, and what
-// the browser has already is not sent again.
+// TestLiveUpdates_PollUsesETag checks that the pages' script holds no connection open. Each poll is
+// a short request, and content that the browser already has is not sent again.
 func TestLiveUpdates_PollUsesETag(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	poll := func(tag string) *http.Response {
@@ -57,8 +57,8 @@ func TestLiveUpdates_PollUsesETag(t *testing.T) {
 	}
 }
 
-// BenchmarkHome is what a box needs for the first page, and how much a browser loads for
-// it: the page, its looks and its script.
+// BenchmarkHome measures how long a box takes to render the home page, and how many bytes a browser
+// loads for the page, its stylesheets and its scripts.
 func BenchmarkHome(b *testing.B) {
 	w := newTestEnv(b)
 	w.createCircle()
@@ -77,8 +77,9 @@ func BenchmarkHome(b *testing.B) {
 	b.ReportMetric(float64(b.Elapsed().Milliseconds())/float64(b.N), "ms")
 }
 
-// Rule: a page that has become another one is loaded anew, all of it: the new one says whose
-// circle this is at its top, and nobody waits for a try that has ended.
+// TestLiveUpdates_RedirectWhenJoinEnds checks that the browser reloads the whole progress page once
+// a join attempt has ended. The new page names the circle in its header, and nobody keeps waiting
+// for a finished attempt.
 func TestLiveUpdates_RedirectWhenJoinEnds(t *testing.T) {
 	for name, end := range map[string]struct {
 		join func(*testEnv) error

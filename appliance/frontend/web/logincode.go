@@ -13,15 +13,16 @@ import (
 	"redhen/provision/ident"
 )
 
-// LoginCodeService let people in who cannot type a password, at every house; *account.Authenticator makes them.
+// LoginCodeService issues and redeems one-time codes, which log a user in at any house without a
+// password. [account.Authenticator] implements it.
 type LoginCodeService interface {
 	IssueCode(purpose account.CodePurpose, id, by ident.AccountID, ttl time.Duration) (string, error)
 	VerifyCode(text string) (account.OneTimeCode, error)
-	// LoginByCode uses a code up.
+	// LoginByCode logs a user in and uses the code up.
 	LoginByCode(text string) (token string, s account.Session, err error)
 }
 
-// loginCodePath is where a code is opened.
+// loginCodePath returns the URL path at which a code with the given purpose is redeemed.
 func loginCodePath(purpose account.CodePurpose, code string) string {
 	if purpose == account.PurposePasswordReset {
 		return "/reset/" + code
@@ -29,8 +30,9 @@ func loginCodePath(purpose account.CodePurpose, code string) string {
 	return "/enter/" + code
 }
 
-// validateLoginCode reads the code in the address. One that came here faster than what it is about is given
-// a moment; false: the answer says what became of it, or leads to where it belongs.
+// validateLoginCode validates the code in the URL path. A code can reach this box before the circle
+// state that it refers to, so the method waits briefly for that state. If ok is false, the response
+// either explains why the code is invalid or redirects to the page for the code's real purpose.
 func (q *request) validateLoginCode(purpose account.CodePurpose) (c account.OneTimeCode, ok bool, err error) {
 	text := q.R.PathValue("code")
 	q.WaitUntilVisible(func(context.Context) bool {
@@ -47,11 +49,12 @@ func (q *request) validateLoginCode(purpose account.CodePurpose) (c account.OneT
 	return c, true, nil
 }
 
-// legacyCodePattern is how codes look that a box made that has not been updated yet. They are
-// known in its memory alone.
+// legacyCodePattern matches the codes issued by a box that has not been updated yet. Such a code
+// exists only in the memory of that box.
 var legacyCodePattern = regexp.MustCompile(`^[A-Z2-7]{26}$`)
 
-// codeErrorPages are what can become of a code, each with the key of its words.
+// codeErrorPages lists the errors for which a code can be rejected, each with its HTTP status and
+// message key.
 func codeErrorPages() []codeErrorPage {
 	return []codeErrorPage{
 		{account.ErrCodeMalformed, http.StatusNotFound, "code.part"},
@@ -63,14 +66,16 @@ func codeErrorPages() []codeErrorPage {
 	}
 }
 
+// codeErrorPage maps an error of a one-time code to an HTTP status and a message key.
 type codeErrorPage struct {
 	err        error
 	status     int
 	messageKey string
 }
 
-// renderCodeError says what became of a code, and the one thing to do; other errors are returned. To
-// whom it has helped already, it is no news.
+// renderCodeError renders a page that explains why a code was rejected and what to do next. It
+// returns any other error unchanged. A user who is already logged in to the code's account is
+// redirected to the home page instead.
 func (q *request) renderCodeError(c account.OneTimeCode, err error) error {
 	all := codeErrorPages()
 	i := slices.IndexFunc(all, func(f codeErrorPage) bool { return errors.Is(err, f.err) })
@@ -96,14 +101,16 @@ func (q *request) renderCodeError(c account.OneTimeCode, err error) error {
 	return q.renderInvalidLink(f.status, m)
 }
 
-// renderInvalidLink answers that something holds no more.
+// renderInvalidLink renders a message page with the given status, for a link that is not valid or
+// has expired.
 func (q *request) renderInvalidLink(status int, m page.Message) error {
 	q.W.WriteHeader(status)
 	return q.Render("message", page.Page{Title: m.Title, Body: m})
 }
 
-// otherLoggedInUser is who is logged in at this browser, empty for nobody and for this account: what
-// is meant for another person is opened by whoever sends it on, too.
+// otherLoggedInUser returns the display name of the user who is logged in at this browser. The
+// result is empty if nobody is logged in, or if that user is except. Pages use it for a warning,
+// because the user who forwards a link that is meant for someone else may also open it.
 func (q *request) otherLoggedInUser(except ident.AccountID) string {
 	if q.User.Account == "" || q.User.Account == except {
 		return ""
@@ -114,7 +121,7 @@ func (q *request) otherLoggedInUser(except ident.AccountID) string {
 	return q.User.LoginName
 }
 
-// handleShortLink leads from a short address, typed by hand, to the whole one.
+// handleShortLink redirects from a short, hand-typed URL to the full one.
 func (q *request) handleShortLink() error {
 	if to, ok := q.shortLinks.lookup(q.R.PathValue("short")); ok {
 		q.Redirect(to)

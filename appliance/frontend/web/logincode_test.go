@@ -10,7 +10,7 @@ import (
 	"redhen/appliance/public/domain"
 )
 
-// extractLinkPath returns the path of the one link below prefix that a page shows.
+// extractLinkPath returns the path of the link on a page that starts with prefix.
 func extractLinkPath(t *testing.T, body, prefix string) string {
 	t.Helper()
 	i := strings.Index(body, "http://192.168.1.20"+prefix)
@@ -21,7 +21,7 @@ func extractLinkPath(t *testing.T, body, prefix string) string {
 	return rest[:strings.IndexAny(rest, "<\" \n")]
 }
 
-// atBox is the same circle seen by another box of it, of another house.
+// atBox returns the same circle as served by box n, which is in another house.
 func (w *testEnv) atBox(n int) *testEnv {
 	w.t.Helper()
 	other := &testEnv{Circle: w.Circle, t: w.t}
@@ -37,8 +37,8 @@ func (w *testEnv) atBox(n int) *testEnv {
 	return other
 }
 
-// TestDeviceLogin_WorksOnceAtEachHouse: a code logs somebody in on another phone, at every house, and only after a
-// tap; once at each box, for a short time.
+// TestDeviceLogin_WorksOnceAtEachHouse checks that a code logs a user in on another phone, at any
+// house, and only after confirmation. The short-lived code works once at each box.
 func TestDeviceLogin_WorksOnceAtEachHouse(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
@@ -68,8 +68,8 @@ func TestDeviceLogin_WorksOnceAtEachHouse(t *testing.T) {
 	assertContains(t, body, "Log in as Ada Brown?", "Ben Carter is logged in here now. That ends.")
 }
 
-// TestLinkHandout_ListsOnlyReachableURLs: where the circle has a name in the world, the letter begins with the
-// address that works from everywhere; an address that works for its maker alone is in none.
+// TestLinkHandout_ListsOnlyReachableURLs checks that the message has the public URL if the circle
+// has a public domain. It never has a URL that works only for the user who created it.
 func TestLinkHandout_ListsOnlyReachableURLs(t *testing.T) {
 	w := newTestEnvWith(t, func(c *Config) { c.HostNames = func() []string { return []string{"mabel.local"} } })
 	w.createCircle()
@@ -87,7 +87,8 @@ func TestLinkHandout_ListsOnlyReachableURLs(t *testing.T) {
 	}
 }
 
-// TestShortLink_RedirectsUntilExpiry: who has no camera types a short address, in the house that shows it.
+// TestShortLink_RedirectsUntilExpiry checks that a user without a camera can type a short URL in
+// the house that shows it.
 func TestShortLink_RedirectsUntilExpiry(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	body, _ := b.post("/me/another")
@@ -117,7 +118,8 @@ func TestShortLinkStore_EvictsEarliestExpiry(t *testing.T) {
 	}
 }
 
-// TestLoginCode_ExplainsWhyInvalid: a code that opens nothing says why, and what to do.
+// TestLoginCode_ExplainsWhyInvalid checks that the page for an invalid code says why it is invalid
+// and what to do.
 func TestLoginCode_ExplainsWhyInvalid(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
@@ -130,7 +132,7 @@ func TestLoginCode_ExplainsWhyInvalid(t *testing.T) {
 		{"/reset/GUESS", "That is not the whole address.", 404},
 		{path[:len(path)-5], "That is not the whole address.", 404},
 		{"/reset/ABCDEFGHIJKLMNOPQRSTUVWXYZ", "This code opens in one house only.", 404},
-		{"/enter/" + path[len("/reset/"):], "Choose a new password", 200}, // it leads to where it belongs
+		{"/enter/" + path[len("/reset/"):], "Choose a new password", 200}, // redirects to the page for the code's purpose
 		{"/welcome/" + path[len("/reset/"):], "That is not the whole address.", 404},
 		{"/welcome/abcdefghabcdefghabcdefgh", "This invitation does not hold any more.", 410},
 	} {
@@ -138,7 +140,7 @@ func TestLoginCode_ExplainsWhyInvalid(t *testing.T) {
 			t.Errorf("%s: %d, want %q: %s", c.path, code, c.want, body[strings.Index(body, "<main"):])
 		}
 	}
-	w.node.partitioned = true // then this house may not have heard of the invitation
+	w.node.partitioned = true // a partitioned house may not know of the invitation yet
 	if body, code := w.newBrowser().get("/welcome/abcdefghabcdefghabcdefgh"); code != 503 || !strings.Contains(body, "This house does not know this invitation.") {
 		t.Errorf("at a house without a line to the others: %d", code)
 	}
@@ -149,8 +151,8 @@ func TestLoginCode_ExplainsWhyInvalid(t *testing.T) {
 	}
 }
 
-// TestPasswordReset_WithKeeperLink: a keeper who is asked makes a link; it works once, ends the
-// old sessions, and stands in the diary.
+// TestPasswordReset_WithKeeperLink checks that a keeper can issue a password reset link. The link
+// works once, ends the old sessions, and is recorded in the event log.
 func TestPasswordReset_WithKeeperLink(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
@@ -159,7 +161,7 @@ func TestPasswordReset_WithKeeperLink(t *testing.T) {
 	assertContains(t, body, `href="/forgot"`)
 	body, _ = w.newBrowser().get("/forgot")
 	assertContains(t, body, "Nothing of yours is lost.", "redhen-reset.txt", "sudo redhen account password NAME --reset")
-	assertNotContains(t, body, "Ada", "Ben Carter", "Oak Street") // anybody may open this page
+	assertNotContains(t, body, "Ada", "Ben Carter", "Oak Street") // the page is public
 	body, _ = b.get("/circle")
 	assertContains(t, body, `href="/circle/help?who=ben"`)
 	if strings.Contains(body, "who=ada") {
@@ -197,7 +199,8 @@ func TestPasswordReset_WithKeeperLink(t *testing.T) {
 	}
 }
 
-// Who leaves the circle leaves an account: a keeper ends it by its page. That of a keeper stays.
+// TestRemoveAccount_RequiresKeeperAndConfirmation checks that a keeper can remove the account of a
+// user who has left the circle. The account of a keeper cannot be removed.
 func TestRemoveAccount_RequiresKeeperAndConfirmation(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
@@ -283,7 +286,8 @@ func TestSettings_SaveQuotaAndCopies(t *testing.T) {
 	assertContains(t, body, "Please choose a number.")
 }
 
-// TestForms_ExplainPartition: what the circle cannot decide now is said in words, on the form.
+// TestForms_ExplainPartition checks that a form explains in plain words when the circle cannot
+// commit a change because this box is partitioned.
 func TestForms_ExplainPartition(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.node.partitioned = true
@@ -296,7 +300,8 @@ func TestForms_ExplainPartition(t *testing.T) {
 	}
 }
 
-// TestForgotPassword_ShowsTerminalStepsWithoutSDCard, though it takes updates: its keeper reads of the terminal.
+// TestForgotPassword_ShowsTerminalStepsWithoutSDCard checks that a box installed on Linux, which
+// takes updates but has no SD card, shows the instructions for the terminal.
 func TestForgotPassword_ShowsTerminalStepsWithoutSDCard(t *testing.T) {
 	w := newTestEnvWith(t, func(c *Config) { c.Maintenance.Disks = nil })
 	w.createCircle()

@@ -2,7 +2,8 @@ package web
 
 import "testing"
 
-// Rule: a phone that is gone has an app and a browser, and whoever shuts out the one is led to the other.
+// TestLogoutElsewhere_EndsSessionOfStolenPhone checks that a user who revokes the app password of a
+// lost phone is offered to end the phone's browser session too.
 func TestLogoutElsewhere_EndsSessionOfStolenPhone(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	phone, ben := w.newLoggedInBrowser("ada"), w.newLoggedInBrowser("ben")

@@ -28,26 +28,26 @@ import (
 	"redhen/raftnode/maintenance/scrub"
 )
 
-// fakeMaintenance stands for what drills, checks, updates and other boxes do.
+// fakeMaintenance fakes drills, scrubs, updates, and the other boxes that ask to rejoin.
 type fakeMaintenance struct {
 	env *testEnv
 
-	mu               sync.Mutex // guards what follows
+	mu               sync.Mutex // guards the fields below
 	rejoinRequests   []rejoin.Request
 	diverged         *rejoin.Fork
-	pickedSide       string // house, and key
+	pickedSide       string // the chosen house, and the key that signed the choice
 	lastDrill        string
-	blocker          chan struct{} // a drill or a leave waits for it; nil: it does not
+	blocker          chan struct{} // if not nil, a drill or a retirement blocks on it
 	publicDHTEnabled *bool
 	installedUpdate  string
-	runningRelease   layout.ReleaseInfo // zero: release 2026-11
+	runningRelease   layout.ReleaseInfo // the running release; zero means 2026-11
 	onTrialBoot      bool
 	postponedUntil   time.Time
 	retireErr        error
 	disks            fakeDataDisks
 	rentedRelays     []addrbook.RentedRelay
 	damagedJournals  []raftnode.QuarantinedJournal
-	resetCount       int // how often the box was to begin anew
+	resetCount       int // number of factory resets requested
 }
 
 func (c *fakeMaintenance) PendingRequests() []rejoin.Request {
@@ -143,7 +143,7 @@ func (c *fakeMaintenance) Running() layout.ReleaseInfo {
 func (c *fakeMaintenance) OnTrial() (bool, error) { return c.onTrialBoot, nil }
 
 func (c *fakeMaintenance) Install(_ context.Context, r io.Reader) (layout.ReleaseInfo, error) {
-	head := make([]byte, len("signed ")) // by which it is judged, before the rest has come
+	head := make([]byte, len("signed ")) // the update is judged by this prefix, before the rest has arrived
 	if _, err := io.ReadFull(r, head); err != nil || string(head) != "signed " {
 		return layout.ReleaseInfo{}, bundle.ErrUnsigned
 	}
@@ -163,7 +163,7 @@ func (c *fakeMaintenance) InstallFromURL(_ context.Context, address string) (lay
 	return layout.ReleaseInfo{Release: "2026-12", Number: 5}, nil
 }
 
-// Retire implements Founder's leaving.
+// Retire fakes the box leaving its circle.
 func (w *testEnv) Retire(ctx context.Context, progress func(circle.RetireProgress)) error {
 	for _, now := range []circle.RetireProgress{{PendingChanges: 2, RemainingSpaces: 1}, {StillVoter: true}} {
 		progress(now)
@@ -182,23 +182,23 @@ func (w *testEnv) Retire(ctx context.Context, progress func(circle.RetireProgres
 
 func (w *testEnv) HasRetired() bool { return w.hasLeft.Load() }
 
-// FactoryReset implements care.Anew.
+// FactoryReset implements [maintenanceui.FactoryResetter].
 func (c *fakeMaintenance) FactoryReset() error { c.resetCount++; return nil }
 
 func (w *testEnv) CancelRetire(context.Context) error { return nil }
 
-// runInBackground has what takes longer than a request be done until the test ends.
+// runInBackground runs the server's background jobs until the test ends.
 func (w *testEnv) runInBackground() {
 	ctx, end := context.WithCancel(context.Background())
 	done := make(chan struct{})
-	go func() { // ends with ctx
+	go func() { // exits when ctx is done
 		defer close(done)
 		w.server.Run(ctx)
 	}()
 	w.t.Cleanup(func() { end(); <-done })
 }
 
-// waitForText looks at a page again until it says something.
+// waitForText polls a page until it contains want, and returns it.
 func (b *testBrowser) waitForText(path, want string) string {
 	b.t.Helper()
 	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); {
@@ -212,7 +212,8 @@ func (b *testBrowser) waitForText(path, want string) string {
 	return ""
 }
 
-// newTwoHouseEnv is a circle of two houses, with ada logged in at the first.
+// newTwoHouseEnv returns a circle of two houses, and a browser in which Ada is logged in at the
+// first house.
 func newTwoHouseEnv(t *testing.T) (*testEnv, *testBrowser) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
@@ -235,7 +236,7 @@ func TestDrill_RunsAndShowsProgress(t *testing.T) {
 	b.post("/circle/drill", "house", "Oak Street", "password", testPassword)
 	body = b.waitForText("/circle/drill", "kept in one house")
 	assertContains(t, body, "Oak Street is silent, and the others carry on", "log in, read and write, kept in one house", "Look again")
-	b.post("/circle/drill", "house", "Nowhere", "password", testPassword) // one at a time
+	b.post("/circle/drill", "house", "Nowhere", "password", testPassword) // ignored, because only one drill runs at a time
 	close(w.maintenance.blocker)
 	body = b.waitForText("/circle/drill", "It is back by itself.")
 	if w.maintenance.lastDrill != "Oak Street by ada" {
@@ -269,7 +270,8 @@ func TestPublicDHT_CanBeSwitchedOffAndOn(t *testing.T) {
 	}
 }
 
-// A keeper pastes what a relay printed, the whole line of it.
+// TestRentedRelay_AcceptsPastedLine checks that a keeper can paste the whole line that a relay has
+// printed.
 func TestRentedRelay_AcceptsPastedLine(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	body, _ := b.get("/box/care")
@@ -305,7 +307,8 @@ func TestUpdate_InstallsUploadedFile(t *testing.T) {
 	}
 }
 
-// The page that took an update tells how it goes on: before the restart, on trial, and at either end.
+// TestUpdate_PageShowsEachStage checks that the update page reports each stage: before the restart,
+// during the trial boot, and after either success or rollback.
 func TestUpdate_PageShowsEachStage(t *testing.T) {
 	const live = "/live/update?number=5"
 	w, b := newTwoHouseEnv(t)
@@ -314,7 +317,7 @@ func TestUpdate_PageShowsEachStage(t *testing.T) {
 		r.Header.Set("Accept", "text/html")
 		return b.readBody(b.do(r))
 	}
-	assertContains(t, pollStatus(), "went back to release 2026-11", `href="/"`) // a box that has started, and runs the old one
+	assertContains(t, pollStatus(), "went back to release 2026-11", `href="/"`) // the box has restarted and runs the old release
 	body, _ := b.upload("/box/update", "update", "x.update", "signed system")
 	assertContains(t, body, `data-live="`+live)
 	assertContains(t, pollStatus(), "Release 2026-12 is installed.", "Please wait")
@@ -338,8 +341,9 @@ func TestUpdate_InstallsFromURL(t *testing.T) {
 	}
 }
 
-// A browser that still sends when the answer comes may say that the line broke, and not why
-// the update was refused.
+// TestUpdate_DrainsRejectedUpload checks that the server reads the whole body of a rejected update.
+// A browser that is still sending when the response arrives may report a broken connection instead
+// of the reason for the rejection.
 func TestUpdate_DrainsRejectedUpload(t *testing.T) {
 	_, b := newTwoHouseEnv(t)
 	var form bytes.Buffer
@@ -356,9 +360,9 @@ func TestUpdate_DrainsRejectedUpload(t *testing.T) {
 	}
 }
 
-// fakeDataDisks are the disks at the box's ports.
+// fakeDataDisks fakes the disks on the box's USB ports.
 type fakeDataDisks struct {
-	mu         sync.Mutex // guards what follows
+	mu         sync.Mutex // guards the fields below
 	available  []datadisk.Candidate
 	erasedDisk string
 	chooseErr  error
@@ -380,7 +384,8 @@ func (d *fakeDataDisks) FormatAndAssign(_ context.Context, device, typed string)
 	return d.available[0], nil
 }
 
-// TestDataDisk_EraseRequiresTypedName: the box moves to a disk when somebody typed its name.
+// TestDataDisk_EraseRequiresTypedName checks that the box erases a disk and moves its data there
+// only after the keeper has typed the disk's name.
 func TestDataDisk_EraseRequiresTypedName(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	w.runInBackground()
@@ -430,7 +435,8 @@ func TestDataDisk_EraseRequiresTypedName(t *testing.T) {
 	}
 }
 
-// TestUpdate_CanBePostponedOrPinned: the keeper has the box wait, stay, or go with the others.
+// TestUpdate_CanBePostponedOrPinned checks that the keeper can postpone updates, pin the release,
+// or follow the other boxes.
 func TestUpdate_CanBePostponedOrPinned(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	body, _ := b.get("/box/care")
@@ -451,7 +457,8 @@ func TestUpdate_CanBePostponedOrPinned(t *testing.T) {
 	}
 }
 
-// TestMaintenance_RequiresKeeper: what its keeper decides nobody else does.
+// TestMaintenance_RequiresKeeper checks that nobody but the keeper of a box can perform its
+// maintenance.
 func TestMaintenance_RequiresKeeper(t *testing.T) {
 	w, _ := newTwoHouseEnv(t)
 	ben := w.newLoggedInBrowser("ben")
@@ -496,17 +503,18 @@ func TestRetire_BoxLeavesCircle(t *testing.T) {
 	w.maintenance.retireErr = nil
 	b.post("/box/retire", "box-name", "Mabel")
 	b.waitForText("/box/retire", "It may be switched off.")
-	for _, path := range []string{"/box/retire", "/", "/login", "/claim", "/p"} { // nobody is known any more
+	for _, path := range []string{"/box/retire", "/", "/login", "/claim", "/p"} { // the box has no accounts any more
 		if body, _ := w.newBrowser().get(path); !strings.Contains(body, "It has left the circle.") || !strings.Contains(body, "Use the box anew") {
 			t.Errorf("%s does not say that it is done, and what next", path)
 		}
 	}
 }
 
-// TestFactoryReset_RetiredBoxFollowsClaimPolicy: by whoever could claim a fresh one.
+// TestFactoryReset_RetiredBoxFollowsClaimPolicy checks that a box that has left its circle can be
+// reset by anyone who could claim a new box.
 func TestFactoryReset_RetiredBoxFollowsClaimPolicy(t *testing.T) {
 	for _, c := range []struct {
-		gracePeriod time.Duration // without the code
+		gracePeriod time.Duration // time during which no code is needed
 		code        string
 		want        string
 		resetCount  int
@@ -524,7 +532,8 @@ func TestFactoryReset_RetiredBoxFollowsClaimPolicy(t *testing.T) {
 	}
 }
 
-// TestFactoryReset_OnlyBoxRequiresKeeper: by its keeper alone, who is told what that erases.
+// TestFactoryReset_OnlyBoxRequiresKeeper checks that only its keeper can reset the only box of a
+// circle, and that the page says what the reset erases.
 func TestFactoryReset_OnlyBoxRequiresKeeper(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	body, _ := b.get("/box/care")
@@ -549,7 +558,8 @@ func TestFactoryReset_OnlyBoxRequiresKeeper(t *testing.T) {
 	}
 }
 
-// TestTakeover_RequiresHouseNameAndPassword: what is known and what may be lost is said, the name is typed.
+// TestTakeover_RequiresHouseNameAndPassword checks that the takeover page says what is known and
+// what may be lost, and that the keeper must type the name of the lost house.
 func TestTakeover_RequiresHouseNameAndPassword(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	body, _ := b.get("/circle/takeover")
@@ -564,7 +574,7 @@ func TestTakeover_RequiresHouseNameAndPassword(t *testing.T) {
 		{"", testPassword, "Type the name of a house that is lost for good."},
 		{"Oak Street", "", "Please type a password."},
 		{"Oak Street", "wrong horse", "That is not your password."},
-		{" oak  street ", testPassword, "Enough houses are left to decide together"}, // says the node of this test
+		{" oak  street ", testPassword, "Enough houses are left to decide together"}, // the default response of the fake node
 	} {
 		if body, code := b.post("/circle/takeover", "house1", c.typed, "password", c.password); code != http.StatusUnprocessableEntity || !strings.Contains(body, c.want) {
 			t.Errorf("%+v: %d %s", c, code, body)
@@ -604,8 +614,8 @@ func TestRejoin_CanBeApprovedOrRefused(t *testing.T) {
 	assertContains(t, body, "Hilda stays outside for now.")
 }
 
-// TestDivergedCircle_KeeperPicksSide: whoever has a say picks the side that goes on, with their password; both
-// sides are shown by their houses.
+// TestDivergedCircle_KeeperPicksSide checks that an authorized user, with their password, picks
+// which side of a diverged circle continues. The page identifies both sides by their houses.
 func TestDivergedCircle_KeeperPicksSide(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	body, _ := b.get("/circle/sides")
@@ -637,8 +647,8 @@ func TestDivergedCircle_KeeperPicksSide(t *testing.T) {
 	assertContains(t, body, "The side of Oak Street was picked.", "The other one after all?")
 }
 
-// TestSameNetworkWarning_ShownUntilAnswered: a box on the same network that is said to stand elsewhere is asked
-// about, until the keeper has answered.
+// TestSameNetworkWarning_ShownUntilAnswered checks that the pages ask about a box that is on the
+// same network but is registered in another house, until the keeper has answered.
 func TestSameNetworkWarning_ShownUntilAnswered(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	if body, _ := b.get("/box/care"); strings.Contains(body, "Same house?") {
@@ -660,7 +670,8 @@ func TestSameNetworkWarning_ShownUntilAnswered(t *testing.T) {
 	}
 }
 
-// TestDamagedJournal_CanBeDiscarded: the keeper hears what is lost with it, and gives it up.
+// TestDamagedJournal_CanBeDiscarded checks that the keeper is told what is lost with a damaged
+// journal, and can discard it.
 func TestDamagedJournal_CanBeDiscarded(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	if body, _ := b.get("/box/care"); strings.Contains(body, "A damaged note") {

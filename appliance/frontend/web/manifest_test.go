@@ -10,8 +10,9 @@ import (
 	"testing"
 )
 
-// TestWebManifest_HasNameAndIcons: phones find the circle's name, the first page, and icons that are
-// what they say, small and of every size they ask for.
+// TestWebManifest_HasNameAndIcons checks that the web app manifest has the circle's name and the
+// start page. Its icons must be small, match their declared sizes, and cover every size that phones
+// ask for.
 func TestWebManifest_HasNameAndIcons(t *testing.T) {
 	w, _ := newTwoHouseEnv(t)
 	b := w.newBrowser()

@@ -12,26 +12,28 @@ import (
 	"redhen/appliance/frontend/web/user/guestui"
 )
 
-// contentSecurityPolicy allows what the pages themselves bring, and nothing else.
+// contentSecurityPolicy allows pages to load resources from their own origin only.
 const contentSecurityPolicy = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; media-src 'self' blob:; " +
 	"connect-src 'self'; manifest-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'"
 
-// request is one request on its way to a page of this package.
+// request is the context of one HTTP request to a page of this package.
 type request struct {
 	*Server
 	*page.Request
 }
 
+// pageHandler handles a request to a page of this package.
 type pageHandler func(*request) error
 
-// ServeHTTP refuses what no browser of ours sends, then serves.
+// ServeHTTP rejects requests for unknown host names and cross-origin form submissions, and routes
+// all other requests.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	setSecurityHeaders(w.Header())
 	q := s.renderer.NewRequest(w, r)
 	switch {
 	case !s.IsOwnHost(r.Host):
 		q.PlainError(http.StatusMisdirectedRequest, "refuse.host")
-	case connectui.IsLoginFlowRequest(r): // which is no browser, and shows no cookie
+	case connectui.IsLoginFlowRequest(r): // an app is not a browser and sends no cookie
 		s.connectPages.ServeLoginFlow(q)
 	case r.Method != http.MethodGet && r.Method != http.MethodHead && !isSameOrigin(r) && !guestui.IsGuestFormRequest(r):
 		q.PlainError(http.StatusForbidden, "refuse.origin")
@@ -42,7 +44,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// setSecurityHeaders has browsers keep a page to itself.
+// setSecurityHeaders sets the headers that keep browsers from framing, sniffing or caching a page,
+// from loading foreign resources, and from sending its URL to other sites.
 func setSecurityHeaders(h http.Header) {
 	h.Set("Content-Security-Policy", contentSecurityPolicy)
 	h.Set("X-Content-Type-Options", "nosniff")
@@ -51,10 +54,10 @@ func setSecurityHeaders(h http.Header) {
 	h.Set("Cache-Control", "no-store")
 }
 
-// Routes returns the patterns of all pages, sorted.
+// Routes returns the sorted patterns of all page routes.
 func (s *Server) Routes() []string { return slices.Sorted(slices.Values(s.routePatterns)) }
 
-// routePublic serves a page to anybody.
+// routePublic registers a handler that does not require a login.
 func (s *Server) routePublic(pattern string, fn pageHandler) {
 	s.routePatterns = append(s.routePatterns, pattern)
 	s.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
@@ -64,7 +67,8 @@ func (s *Server) routePublic(pattern string, fn pageHandler) {
 	})
 }
 
-// authenticate finds out who asks, and speaks as they like; false when nobody is logged in.
+// authenticate loads the session of the request and switches to the user's language. It returns
+// false if nobody is logged in.
 func (s *Server) authenticate(q *page.Request) (ok bool) {
 	if q.User, ok = s.sessionFromCookie(q); ok {
 		q.SetLanguage(s.cfg.LanguagePrefs.Preferred(q.R.Context(), q.User.Account))
@@ -73,12 +77,13 @@ func (s *Server) authenticate(q *page.Request) (ok bool) {
 	return ok
 }
 
-// routeAuthenticated serves a page to people who are logged in; others log in first.
+// routeAuthenticated registers a handler that requires a login. Other clients are redirected to the
+// login page.
 func (s *Server) routeAuthenticated(pattern string, fn pageHandler) {
 	s.routeAuthenticatedPage(pattern, func(q *page.Request) error { return fn(&request{s, q}) })
 }
 
-// routeAuthenticatedPage serves a page of another package to people who are logged in.
+// routeAuthenticatedPage is like routeAuthenticated, for a handler of another package.
 func (s *Server) routeAuthenticatedPage(pattern string, fn page.Handler) {
 	s.routePatterns = append(s.routePatterns, pattern)
 	s.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
@@ -91,8 +96,9 @@ func (s *Server) routeAuthenticatedPage(pattern string, fn page.Handler) {
 	})
 }
 
-// IsOwnHost reports whether the pages answer at a host. It guards against DNS rebinding: a stranger's name that leads to our
-// address would make our pages theirs.
+// IsOwnHost reports whether the web UI is served under the given host. The check guards against DNS
+// rebinding: if a foreign name that resolves to this box were accepted, the pages would belong to
+// that name's origin.
 func (s *Server) IsOwnHost(hostport string) bool {
 	host := page.NormalizeHost(hostport)
 	if _, err := netip.ParseAddr(host); err == nil || host == page.SharedHostName || host == "localhost" {
@@ -101,19 +107,21 @@ func (s *Server) IsOwnHost(hostport string) bool {
 	return slices.ContainsFunc(s.cfg.HostNames(), func(own string) bool { return strings.EqualFold(own, host) })
 }
 
-// isSameOrigin reports whether a form was sent from one of our own pages.
+// isSameOrigin reports whether the Origin header shows that a form was submitted from one of this
+// server's pages.
 func isSameOrigin(r *http.Request) bool {
 	origin, err := url.Parse(r.Header.Get("Origin"))
 	return err == nil && origin.Host != "" && strings.EqualFold(origin.Host, r.Host)
 }
 
-// renderNotFound answers for addresses that lead nowhere.
+// renderNotFound renders the 404 page.
 func (q *request) renderNotFound() error {
 	q.W.WriteHeader(http.StatusNotFound)
 	return q.Render("message", page.Page{Title: q.Translate("nothing.title"), Body: page.Message{Title: q.Translate("nothing.title"), Text: q.Translate("nothing.text"), Link: "/", LinkText: q.Translate("nothing.link")}})
 }
 
-// withCommitTimeout bounds the time of what the circle has to decide; see page.WithCommitTimeout.
+// withCommitTimeout wraps a handler that commits a change to the circle state with a timeout. See
+// [page.WithCommitTimeout].
 func withCommitTimeout(fn pageHandler) pageHandler {
 	return func(q *request) error {
 		bounded := page.WithCommitTimeout(func(r *page.Request) error { return fn(&request{q.Server, r}) })
@@ -121,7 +129,8 @@ func withCommitTimeout(fn pageHandler) pageHandler {
 	}
 }
 
-// ServeComingSoon answers for a public name that is being made ready.
+// ServeComingSoon responds with a "coming soon" page, for a public domain that is still being set
+// up.
 func (s *Server) ServeComingSoon(w http.ResponseWriter, r *http.Request) {
 	setSecurityHeaders(w.Header())
 	w.Header().Set("Retry-After", "60")

@@ -14,7 +14,8 @@ import (
 	"redhen/provision/ident"
 )
 
-// TestServer_RejectsUnknownHosts: a stranger's name that leads to our address gets nothing.
+// TestServer_RejectsUnknownHosts checks that a foreign host name that resolves to the box is
+// rejected.
 func TestServer_RejectsUnknownHosts(t *testing.T) {
 	w := newTestEnv(t)
 	w.createCircle()
@@ -30,7 +31,8 @@ func TestServer_RejectsUnknownHosts(t *testing.T) {
 	}
 }
 
-// TestServer_RejectsCrossOriginForms: a form on somebody else's page cannot act for a person.
+// TestServer_RejectsCrossOriginForms checks that a form on another site's page cannot act on behalf
+// of a user.
 func TestServer_RejectsCrossOriginForms(t *testing.T) {
 	w := newTestEnv(t)
 	w.createCircle()

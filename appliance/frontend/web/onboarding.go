@@ -9,35 +9,40 @@ import (
 
 const (
 	onboardingPhotoGoal = 10
-	// onboardingPeriod is how long eggs stand beside a person's things: who has not wanted the app by then is not asked again.
+	// onboardingPeriod is how long the onboarding checklist is shown next to a user's photos and
+	// files. A user who has not connected an app by then is not asked again.
 	onboardingPeriod = 14 * 24 * time.Hour
 )
 
-// onboardingProgress is all that the eggs are made of. None of it is stored for them.
+// onboardingProgress holds the facts from which the onboarding checklist is derived. None of them
+// is stored just for the checklist.
 type onboardingProgress struct {
 	Photos                int
-	Files                 bool          // there are others
-	Age                   time.Duration // of the account
-	AppConnected          bool          // an app has sent a file
+	Files                 bool          // the user has files other than photos
+	Age                   time.Duration // age of the account
+	AppConnected          bool          // an app has uploaded a file
 	Keeper                bool
 	HasSecondHouse        bool // the circle has a second house
-	ReplicatedToTwoHouses bool // two houses have had all of this person's
-	StorageAtRisk         bool // houses stop keeping it, or this box is out of the circle: the eggs would promise too much
+	ReplicatedToTwoHouses bool // two houses have had all of the user's files
+	StorageAtRisk         bool // houses are evicting the files, or this box is out of the circle; the checklist would promise too much
 }
 
-// onboardingStep is one thing to do on the first day. A cracked one is begun; Path is empty when there is nothing to do.
+// onboardingStep is one task of the onboarding checklist. The page draws it as an egg, which is
+// cracked once the task is started and hatched once it is done. Path is empty if the user has
+// nothing to do.
 type onboardingStep struct {
 	Name, Head, Text, Path, Button string
 	Completed, Started, Next       bool
 }
 
-// onboardingChecklist is the three eggs.
+// onboardingChecklist holds the three onboarding steps, and counts those that are done.
 type onboardingChecklist struct {
 	List      []onboardingStep
 	Completed int
 }
 
-// checklist is nil when all have hatched, their time is over, or they would not be true.
+// checklist returns the onboarding checklist. It returns nil if all steps are done, if the
+// onboarding period is over, or if the checklist would be misleading.
 func (b onboardingProgress) checklist(w *i18n.Translator) *onboardingChecklist {
 	c := &onboardingChecklist{List: []onboardingStep{b.addPhotosStep(w), b.connectPhoneStep(w), b.inviteFriendStep(w)}}
 	next := slices.IndexFunc(c.List, func(e onboardingStep) bool { return !e.Completed })

@@ -15,7 +15,7 @@ func TestOnboardingChecklist_StepStates(t *testing.T) {
 	for _, tc := range []struct {
 		name string
 		b    onboardingProgress
-		want string // 0 whole, / cracked, v hatched; the next one in brackets
+		want string // per step: 0 not started, / started, v done; the next step is in brackets
 	}{
 		{"the first day", onboardingProgress{Keeper: true}, "[0]00"},
 		{"without a box", onboardingProgress{}, "[0]0v"},
@@ -47,7 +47,7 @@ func TestOnboardingChecklist_StepStates(t *testing.T) {
 	}
 }
 
-// uploadPhotos sends n photos of a day, which their names tell.
+// uploadPhotos uploads n photos whose file names date them to the given day.
 func (b *testBrowser) uploadPhotos(n int, day time.Time) {
 	var pairs []string
 	for i := range n {
@@ -57,7 +57,8 @@ func (b *testBrowser) uploadPhotos(n int, day time.Time) {
 	b.upload("/photos/add", "files", pairs...)
 }
 
-// wantHomeContent has them read anew: on a busy machine the reader would rest.
+// wantHomeContent checks that Ada's home content contains wants, and returns it. It clears the
+// caches first, because on a busy machine they would delay the reload.
 func (b *testBrowser) wantHomeContent(t *testing.T, wants ...string) string {
 	t.Helper()
 	b.env.server.recentPhotos.InvalidateUser(b.env.accountID("ada"))
@@ -82,7 +83,7 @@ func TestOnboarding_EndsWithEmergencyCardOffer(t *testing.T) {
 		t.Errorf("%d of the newest photos", n)
 	}
 	b.post("/me/devices", "device", "phone")
-	b.wantHomeContent(t, "1 of 3 eggs hatched", `href="/connect"`) // a password alone sends no photo
+	b.wantHomeContent(t, "1 of 3 eggs hatched", `href="/connect"`) // an app password alone uploads no photo
 	fs, err := w.server.cfg.Spaces.Space(t.Context(), w.accountID("ada"), "ada")
 	if err == nil {
 		_, err = fs.SetProps(t.Context(), "/", map[string][]byte{space.AppUploadedProp: []byte("1")}, space.WriteOptions{})
@@ -105,7 +106,7 @@ func TestEmergencyCard_OfferedAfterOnboardingPeriod(t *testing.T) {
 	b.uploadPhotos(1, time.Now())
 	w.now = func() time.Time { return time.Now().Add(onboardingPeriod + time.Hour) }
 	b = w.newLoggedInBrowser("ada")
-	assertNotContains(t, b.wantHomeContent(t, "All photos"), "hatch", "/me/card") // there is nobody to call
+	assertNotContains(t, b.wantHomeContent(t, "All photos"), "hatch", "/me/card") // with one house, there is nobody to call
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	b.wantHomeContent(t, `action="/me/card"`)
 	body, _ := b.post("/me/card", "answer", "no")

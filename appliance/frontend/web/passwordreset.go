@@ -13,16 +13,17 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// resetLinkTTL is how long the link to a new password holds: long enough to get to a house of the
-// circle, where there is no address that works from everywhere.
+// resetLinkTTL is how long a password reset link is valid. It allows time to travel to a house of
+// the circle, in case the circle has no public address.
 const resetLinkTTL = 24 * time.Hour
 
-// forgotPasswordBody tells a keeper whom nobody can help what to do at their box. Anybody can open the
-// page, so it names no person and no other house.
+// forgotPasswordBody is the template data of the page that tells a keeper how to reset their
+// password at their own box when nobody else can help. The page is public, so it names no user and
+// no other house.
 type forgotPasswordBody struct {
 	page.BoxNames
-	Card  bool // this box starts from a card
-	Reset bool // it asks for a new password already
+	Card  bool // this box boots from an SD card
+	Reset bool // the box has already been asked for a password reset
 }
 
 func (q *request) handleForgotPasswordPage() error {
@@ -30,19 +31,22 @@ func (q *request) handleForgotPasswordPage() error {
 	return q.Render("forgot", page.Page{Title: q.Translate("forgot.title"), Body: body})
 }
 
-// accountAdminBody asks a keeper whether they know somebody who forgot their password.
+// accountAdminBody is the template data of the pages on which a keeper acts on another user's
+// account. The password reset page asks whether the keeper knows the user who forgot their
+// password.
 type accountAdminBody struct {
 	Name, Login        string
-	UniqueName         string // Name, and what tells them from others of that name
-	KeepsBoxes         bool   // that person keeps a box
-	OtherKeeperCanSign bool   // another keeper can say that boxes are gone
-	SigningRestorable  bool   // a word comes back in this circle
-	HasTwoKeepers      bool   // it has no third keeper
-	CannotIssueReset   bool   // whoever looks cannot help that person
-	Sites              string // what becomes of that person's without them
+	UniqueName         string // the name, disambiguated from other users with the same name
+	KeepsBoxes         bool   // the target user keeps a box
+	OtherKeeperCanSign bool   // another keeper can still declare boxes lost
+	SigningRestorable  bool   // a keeper's ability to sign can be restored in this circle
+	HasTwoKeepers      bool   // the circle has exactly two keepers
+	CannotIssueReset   bool   // the current user may not issue a reset link for the target user
+	Sites              string // explains what happens to the target user's sites without them
 }
 
-// targetAccount finds the person that a keeper helps: somebody else.
+// targetAccount returns the account named by the "who" parameter. It returns false if the account
+// does not exist or belongs to the current user.
 func (q *request) targetAccount() (acc circlestate.Account, ok bool) {
 	acc, err := q.cfg.Circle.Account(q.R.FormValue("who"))
 	return acc, err == nil && acc.ID != q.User.Account
@@ -52,7 +56,7 @@ func (q *request) handleIssueResetLinkPage() error { return q.renderIssueResetLi
 
 func (q *request) renderIssueResetLink(f *page.Form) error { return q.renderAccountAdmin("help", f) }
 
-// renderAccountAdmin shows a keeper one of the pages about somebody else's account.
+// renderAccountAdmin renders the named page about another user's account. Only keepers may see it.
 func (q *request) renderAccountAdmin(name string, f *page.Form) error {
 	acc, ok := q.targetAccount()
 	switch {
@@ -67,14 +71,15 @@ func (q *request) renderAccountAdmin(name string, f *page.Form) error {
 	return q.Render(name, page.Page{Title: q.Translate(name+".title", "name", body.UniqueName), ActiveTab: "circle", Form: f, Body: body})
 }
 
-// keepsBox reports whether somebody keeps a box of the circle. A key for that has everybody.
+// keepsBox reports whether a user keeps a box of the circle. It asks the roster, because every
+// account has a keeper key.
 func (q *request) keepsBox(id ident.AccountID) bool {
 	_, keeps := q.cfg.Circle.Roster().KeeperKey(id)
 	return keeps
 }
 
-// otherKeeperCanSign reports whether a keeper beside that one can say that a box is gone: one who has
-// not lost the key for it with a forgotten password.
+// otherKeeperCanSign reports whether a keeper other than except can declare a box lost. That keeper
+// must not have lost their signing key along with a forgotten password.
 func (q *request) otherKeeperCanSign(except ident.AccountID) bool {
 	accounts, err := q.cfg.Circle.Accounts()
 	r := q.cfg.Circle.Roster()
@@ -84,12 +89,14 @@ func (q *request) otherKeeperCanSign(except ident.AccountID) bool {
 	})
 }
 
-// confirmPassword makes sure, by the password in the form, that whoever is logged in is at this screen.
+// confirmPassword checks the password in the form, to confirm that the logged-in user is the one at
+// the screen.
 func (q *request) confirmPassword(f *page.Form) error {
 	return q.User.ConfirmPassword(q.R.Context(), q.cfg.Sessions.Login, f.Get("password"))
 }
 
-// handleIssueResetLink makes the link, once the keeper has proved to be at this screen.
+// handleIssueResetLink issues a password reset link for another user, after the keeper has
+// re-entered their own password.
 func (q *request) handleIssueResetLink() error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -115,6 +122,7 @@ func (q *request) handleIssueResetLink() error {
 	return nil
 }
 
+// handleResetLinkPage shows the QR code and the links that handleIssueResetLink created.
 func (q *request) handleResetLinkPage() error {
 	link, ok := page.GetFlash[linkHandout](q.Flashes, q.User.Account, q.R.PathValue("id"))
 	if !ok {
@@ -124,13 +132,13 @@ func (q *request) handleResetLinkPage() error {
 	return q.Render("help-link", page.Page{Title: q.Translate("help.title", "name", link.Name), ActiveTab: "circle", Body: link})
 }
 
-// resetPasswordBody is where somebody chooses a new password.
+// resetPasswordBody is the template data of the page on which a user chooses a new password.
 type resetPasswordBody struct {
 	page.BoxNames
 	Code, Name, Login              string
 	KeepsBoxes, OtherKeeperCanSign bool   // as in accountAdminBody
-	SigningRestorable              bool   // the same
-	CurrentUser                    string // who is logged in here
+	SigningRestorable              bool   // as in accountAdminBody
+	CurrentUser                    string // another user who is logged in at this browser
 }
 
 func (q *request) handleResetPasswordPage() error { return q.renderResetPassword(q.NewForm()) }
@@ -146,6 +154,7 @@ func (q *request) renderResetPassword(f *page.Form) error {
 	return q.Render("reset", page.Page{Title: q.Translate("reset.title"), Form: f, Body: body})
 }
 
+// handleResetPassword sets a new password with a reset code, and logs the user in.
 func (q *request) handleResetPassword() error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -165,7 +174,7 @@ func (q *request) handleResetPassword() error {
 	if err != nil {
 		return q.RenderFormError(f, err, q.renderResetPassword, "password")
 	}
-	token, session, err := q.cfg.Sessions.IssueSession(who.ID) // by password, wrong ones of before would make them wait
+	token, session, err := q.cfg.Sessions.IssueSession(who.ID) // a password login could be throttled by earlier wrong attempts
 	if err != nil {
 		return err
 	}

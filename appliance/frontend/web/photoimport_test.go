@@ -19,12 +19,14 @@ import (
 	"redhen/board/removable"
 )
 
+// fakeUSBStick is an in-memory USB stick to import from.
 type fakeUSBStick struct{ fstest.MapFS }
 
 func (fakeUSBStick) IsPluggedIn() bool { return true }
 func (fakeUSBStick) Close() error      { return nil }
 
-// newImportEnv is Ada's box with a stick and a Mac's disk plugged in.
+// newImportEnv returns Ada's box, with a USB stick and a Mac's disk plugged in, and her logged-in
+// browser.
 func newImportEnv(t *testing.T) (*testEnv, *testBrowser) {
 	stick := fakeUSBStick{fstest.MapFS{"DCIM/<i>.jpg": {}, "DCIM/a.jpg": {Data: importertest.FakeJPEG(1, 100, importertest.ZipModTime())}}}
 	var p *jobs.Manager
@@ -42,7 +44,8 @@ func newImportEnv(t *testing.T) (*testEnv, *testBrowser) {
 	return w, w.newLoggedInBrowser("ada")
 }
 
-// waitForImportPage returns the page once it says all the texts.
+// waitForImportPage polls a page until it contains the first of texts, checks that it contains the
+// others too, and returns it.
 func waitForImportPage(t *testing.T, b *testBrowser, path string, texts ...string) (page string) {
 	t.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)

@@ -14,10 +14,10 @@ import (
 	"redhen/appliance/public/domain"
 )
 
-// fakePublicDomain keeps a public name, which its provider gives for the token "right".
+// fakePublicDomain stores a public domain in memory. Its provider accepts only the token "right".
 type fakePublicDomain struct {
 	settings         *domain.Settings
-	visitorsDisabled bool // no visitors are served
+	visitorsDisabled bool // the box serves no visitors
 }
 
 func (n *fakePublicDomain) PublicName() (api.DomainStatus, error) {
@@ -90,8 +90,8 @@ func TestPublicDomain_SetChangeAndRemove(t *testing.T) {
 	}
 }
 
-// TestPublicDomain_RequiresKeeper: whoever has no box sets no name, and whether a box serves
-// visitors only its keeper says.
+// TestPublicDomain_RequiresKeeper checks that a user without a box cannot set the domain, and that
+// only the keeper of a box decides whether it serves visitors.
 func TestPublicDomain_RequiresKeeper(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	page, _ := b.post("/invite/person", "person", "Clara")
@@ -109,7 +109,8 @@ func TestPublicDomain_RequiresKeeper(t *testing.T) {
 	}
 }
 
-// TestLogin_OffersPasskeysOnlyOverHTTPS: at home, unencrypted, no browser has them.
+// TestLogin_OffersPasskeysOnlyOverHTTPS checks that the login page offers passkeys only over HTTPS,
+// because browsers do not support them over plain HTTP on the home network.
 func TestLogin_OffersPasskeysOnlyOverHTTPS(t *testing.T) {
 	w, _ := newTwoHouseEnv(t)
 	w.publicDomain.settings = &domain.Settings{Domain: "hens.dedyn.io"}

@@ -2,10 +2,11 @@ package web
 
 import "redhen/appliance/health/status"
 
-// unconfirmedQuotaCards asks a keeper about the figures of their boxes that were exceeded before they were bounds.
+// unconfirmedQuotaCards returns a card for each of the keeper's boxes whose storage quota was
+// already exceeded before quotas were enforced. The card asks the keeper to confirm the quota.
 func (q *request) unconfirmedQuotaCards(r status.Report) (list []actionCard) {
 	if r.Quotas.DescribePendingUpdates(q.Translator) != "" {
-		return nil // no answer could be noted
+		return nil // the answer could not be stored until all boxes are updated
 	}
 	for _, b := range q.Circle.Roster().Members() {
 		if box := r.BoxByID(b.ID); b.Keeper == q.User.Account && box.QuotaUnconfirmed {

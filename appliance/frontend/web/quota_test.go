@@ -11,6 +11,7 @@ import (
 	"redhen/appliance/files/space"
 )
 
+// checkFitsTerabyte is a free space check that rejects any size above one terabyte.
 func checkFitsTerabyte(_ context.Context, size int64) error {
 	if size > 1e12 {
 		return space.ErrFull

@@ -2,12 +2,13 @@ package web
 
 import "redhen/appliance/frontend/page"
 
-// handleRemoveAccountPage asks a keeper whether somebody's account is to end.
+// handleRemoveAccountPage asks a keeper to confirm the removal of another user's account.
 func (q *request) handleRemoveAccountPage() error { return q.renderRemoveAccount(q.NewForm()) }
 
 func (q *request) renderRemoveAccount(f *page.Form) error { return q.renderAccountAdmin("end", f) }
 
-// handleRemoveAccount ends an account, once the keeper has typed its name and proved to be at this screen.
+// handleRemoveAccount removes an account. The keeper must type the account's login name and
+// re-enter their own password.
 func (q *request) handleRemoveAccount() error {
 	f, err := q.ParseForm()
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// handleRename gives this box and its house the names that its keeper typed.
+// handleRename renames this box and its house as the keeper has requested.
 func (q *request) handleRename() error {
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()
@@ -37,11 +37,12 @@ func (q *request) handleRename() error {
 	return nil
 }
 
-// renderNewAddress shows the way to somebody who is at an address that the box had until now, and
-// answers at still. A browser knows them at that one alone, so that the link lets them in.
+// renderNewAddress renders a link to the new address of the box, for a user who is at the old
+// address, which still answers. The browser's session is valid only at the old host name, so a link
+// to the new local name also logs the user in.
 func (q *request) renderNewAddress(done page.Flash) error {
 	var to string
-	if q.R.TLS != nil { // a house's name below that of the circle, which stays
+	if q.R.TLS != nil { // the host is a house's subdomain; the circle's domain does not change
 		_, circle, _ := strings.Cut(q.R.Host, ".")
 		to = "https://" + circle + "/"
 	} else {

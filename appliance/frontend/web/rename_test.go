@@ -9,8 +9,9 @@ import (
 	"redhen/provision/p2p/localname"
 )
 
-// TestRename_ValidatesAndAppliesNames: by its keeper, on its page; the box follows its house while both are
-// called the same, and a name that cannot be is told beside its field.
+// TestRename_ValidatesAndAppliesNames checks that the keeper can rename a box on its settings page.
+// A box without a name of its own follows the name of its house, and an invalid name is reported
+// next to its field.
 func TestRename_ValidatesAndAppliesNames(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	body, _ := b.get("/box")
@@ -41,8 +42,8 @@ func TestRename_ValidatesAndAppliesNames(t *testing.T) {
 	}
 }
 
-// TestRename_LinksBrowserToNewHostName: the address of a box is made of its name, and a browser
-// that is at the old one is led to the new one, and let in there.
+// TestRename_LinksBrowserToNewHostName checks that the host name of a box follows its name. A
+// browser at the old host name gets a link to the new one, which logs it in there.
 func TestRename_LinksBrowserToNewHostName(t *testing.T) {
 	w := newTestEnvWith(t, func(c *Config) {
 		c.HostNames = func() (names []string) {

@@ -6,24 +6,25 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// inviteUserBody is where a person is invited by name. Of whom that name may mean and who has an
-// account, or is invited, it asks first: a second account would be an empty one.
+// inviteUserBody is the template data of the page on which a keeper invites a user by name. If the
+// name may refer to someone who has an account or an invitation, the page asks about that first,
+// because a second account would be empty.
 type inviteUserBody struct {
-	Name     string // as it was looked for
+	Name     string // the name that was searched for
 	Accounts []matchingAccount
 	Open     []pendingInvitation
 }
 
-// Known reports whether the name may mean somebody who is here already.
+// Known reports whether the name may refer to someone who already has an account or an invitation.
 func (p inviteUserBody) Known() bool { return len(p.Accounts)+len(p.Open) > 0 }
 
-// matchingAccount is an account that the invited person may have.
+// matchingAccount is an existing account that may belong to the invited user.
 type matchingAccount struct {
 	Name, Login, Since string
 	You                bool
 }
 
-// findNameMatches looks for whom a name may mean.
+// findNameMatches finds the accounts and pending invitations that a name may refer to.
 func (q *request) findNameMatches(name string) (inviteUserBody, error) {
 	b := inviteUserBody{Name: name}
 	accounts, err := q.cfg.Circle.Accounts()
@@ -43,7 +44,7 @@ func (q *request) findNameMatches(name string) (inviteUserBody, error) {
 	return b, err
 }
 
-// revokeInvitation ends the open invitation with that invitationID, if there is one.
+// revokeInvitation revokes the pending invitation with the given invitationID, if there is one.
 func (q *request) revokeInvitation(id string) error {
 	open, err := q.cfg.Circle.Invitations()
 	for _, i := range open {
@@ -54,7 +55,8 @@ func (q *request) revokeInvitation(id string) error {
 	return err
 }
 
-// displayName is what the pages call an account: with its login name where another has its name.
+// displayName returns the name under which pages show an account. It includes the login name if
+// another account has the same full name.
 func (q *request) displayName(a circlestate.Account) string {
 	if name := q.userDisplayNames()[a.ID]; name != "" {
 		return name

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestInviteUser_DetectsDuplicateName: whoever has an account, or is invited, is not made anew by
-// mistake; and another person of that name is let in all the same.
+// TestInviteUser_DetectsDuplicateName checks that a user who has an account or an invitation does
+// not get a second one by mistake. A different user with the same name can still be invited.
 func TestInviteUser_DetectsDuplicateName(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	body, _ := b.post("/invite/person", "person", "Clara Müller-Höß")
@@ -52,8 +52,8 @@ func TestInviteUser_DetectsDuplicateName(t *testing.T) {
 	}
 }
 
-// TestPasswordReset_WarnsAboutLastSigningKeeper: once the others lost their keys with forgotten
-// passwords, the last one is warned.
+// TestPasswordReset_WarnsAboutLastSigningKeeper checks the warning before a reset for the last
+// keeper who can sign, after the others have lost their keys along with forgotten passwords.
 func TestPasswordReset_WarnsAboutLastSigningKeeper(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
@@ -63,7 +63,7 @@ func TestPasswordReset_WarnsAboutLastSigningKeeper(t *testing.T) {
 		t.Fatal(err)
 	}
 	b = w.newBrowser()
-	b.post("/login", "login", "ada", "password", "quite another one ") // with the space of a phone
+	b.post("/login", "login", "ada", "password", "quite another one ") // with the trailing space that a phone keyboard adds
 	body, _ = b.get("/circle/help?who=ben")
 	assertContains(t, body, "nobody else has it now.")
 	if strings.Contains(body, "another keeper can still say so") {
@@ -71,7 +71,8 @@ func TestPasswordReset_WarnsAboutLastSigningKeeper(t *testing.T) {
 	}
 }
 
-// TestJoinDecision_ReportsAlreadyJoined: the second of two phones that say yes hears that it worked.
+// TestJoinDecision_ReportsAlreadyJoined checks that when two phones approve the same box, the
+// second is told that the box has already joined.
 func TestJoinDecision_ReportsAlreadyJoined(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")

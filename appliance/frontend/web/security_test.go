@@ -17,8 +17,8 @@ import (
 	"redhen/provision/qr"
 )
 
-// TestRemoveAccount_InvalidatesSessionsAndCodes: when an account ends, so do its sessions and what they
-// have begun.
+// TestRemoveAccount_InvalidatesSessionsAndCodes checks that removing an account also invalidates
+// its sessions, its login codes and its unfinished uploads.
 func TestRemoveAccount_InvalidatesSessionsAndCodes(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	body, _ := b.post("/invite/person", "person", "Clara")
@@ -44,8 +44,8 @@ func TestRemoveAccount_InvalidatesSessionsAndCodes(t *testing.T) {
 	}
 }
 
-// TestLogin_ThrottlesAndWarnsOfFailures: wrong passwords are refused, then slowed, and whoever
-// they were meant for reads it when they log in.
+// TestLogin_ThrottlesAndWarnsOfFailures checks that wrong passwords are rejected and then
+// throttled, and that the owner of the account is warned at the next login.
 func TestLogin_ThrottlesAndWarnsOfFailures(t *testing.T) {
 	w := newTestEnv(t)
 	w.createCircle()
@@ -62,7 +62,7 @@ func TestLogin_ThrottlesAndWarnsOfFailures(t *testing.T) {
 	for range 7 {
 		w.server.failedLogins.recordFailure("ada", account.ErrWrongCredentials)
 	}
-	w.server.failedLogins.recordFailure("ada", account.ErrHasherBusy) // says nothing about the password
+	w.server.failedLogins.recordFailure("ada", account.ErrHasherBusy) // not counted, because it says nothing about the password
 	own := w.newBrowser()
 	own.cookies = map[string]string{}
 	login := func(from string) *http.Response {
@@ -84,7 +84,7 @@ func TestLogin_ThrottlesAndWarnsOfFailures(t *testing.T) {
 	}
 }
 
-// TestFiles_NeverDecompressZipBomb: nothing that people store is unpacked here.
+// TestFiles_NeverDecompressZipBomb checks that the file pages never decompress an uploaded file.
 func TestFiles_NeverDecompressZipBomb(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	var bomb bytes.Buffer
@@ -118,7 +118,8 @@ type zeroReader struct{}
 
 func (zeroReader) Read(b []byte) (int, error) { clear(b); return len(b), nil }
 
-// TestPages_ForbidFramingAndForeignResources: each page forbids frames and strangers' things.
+// TestPages_ForbidFramingAndForeignResources checks that every page forbids framing and foreign
+// resources.
 func TestPages_ForbidFramingAndForeignResources(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	b.upload("/files/ada?do=upload", "files", "hens.txt", "red hens")
@@ -137,8 +138,9 @@ func TestPages_ForbidFramingAndForeignResources(t *testing.T) {
 	}
 }
 
-// TestSessionCookie_IsBoundToHost: a browser, or somebody who took it, shows it at
-// another name of the same box in vain; it is made anew there, and by renewal only here.
+// TestSessionCookie_IsBoundToHost checks that a session cookie is rejected at any other host name
+// of the same box, whether a browser or a thief presents it. Another host name needs a new login,
+// and renewal keeps the cookie's host.
 func TestSessionCookie_IsBoundToHost(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	statusAt := func(host string) int {
@@ -156,14 +158,14 @@ func TestSessionCookie_IsBoundToHost(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.cookies[sessionCookieName] = plain // a session of no browser, such as a drill's
+	b.cookies[sessionCookieName] = plain // a session that is bound to no host, such as a drill's
 	if got := statusAt(home); got != http.StatusSeeOther {
 		t.Errorf("a session without a host: %d", got)
 	}
 }
 
-// TestLogin_ThrottlesTenThousandGuesses: nearly all are refused before anything is hashed, the owner
-// gets in from home all the while, and reads of it.
+// TestLogin_ThrottlesTenThousandGuesses checks that nearly all of 10,000 guesses are rejected
+// before any password is hashed. The owner can still log in from home, and is warned.
 func TestLogin_ThrottlesTenThousandGuesses(t *testing.T) {
 	w, _ := newSingleBoxEnv(t)
 	now := time.Now()
@@ -188,7 +190,8 @@ func TestLogin_ThrottlesTenThousandGuesses(t *testing.T) {
 	assertContains(t, body, "Somebody typed a wrong password for you 10000 times", "Nobody got in.")
 }
 
-// TestFiles_PreventPathTraversal: no way of writing a path leads out of one's own files.
+// TestFiles_PreventPathTraversal checks that no encoding of a path leads out of the user's own
+// files.
 func TestFiles_PreventPathTraversal(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
@@ -218,7 +221,8 @@ func TestFiles_PreventPathTraversal(t *testing.T) {
 	}
 }
 
-// FuzzPicture: whatever somebody uploads as the photo of a code, the page answers in words.
+// FuzzPicture checks that any file uploaded as the photo of a QR code results in a complete page
+// rather than a server error.
 func FuzzPicture(f *testing.F) {
 	w := newTestEnv(f)
 	b := w.newBrowser()

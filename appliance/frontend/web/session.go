@@ -12,7 +12,8 @@ import (
 
 const sessionCookieName = page.SessionCookie
 
-// sessionFromCookie returns whose request this is. At redhen.local nobody is logged in.
+// sessionFromCookie returns the session of a request, and renews its cookie when that is due.
+// Nobody is logged in at redhen.local.
 func (s *Server) sessionFromCookie(q *page.Request) (who account.Session, ok bool) {
 	cookieToken, ok := cookie.SessionToken(q.R)
 	if !ok || page.NormalizeHost(q.R.Host) == page.SharedHostName {
@@ -31,7 +32,8 @@ func (s *Server) sessionFromCookie(q *page.Request) (who account.Session, ok boo
 	return who, true
 }
 
-// setSessionCookie has the browser show a session at this host name, and nowhere else.
+// setSessionCookie sets a session cookie that is valid at the host name of this request and nowhere
+// else.
 func (s *Server) setSessionCookie(q *page.Request, token string) {
 	host := page.NormalizeHost(q.R.Host)
 	if host == page.SharedHostName {
@@ -39,7 +41,7 @@ func (s *Server) setSessionCookie(q *page.Request, token string) {
 	}
 	bound, who, err := s.cfg.Sessions.BindSessionToHost(token, host)
 	if err != nil {
-		s.cfg.Logger.Warn("session", "err", err) // revoked in this moment: the next page asks for the password
+		s.cfg.Logger.Warn("session", "err", err) // the session was just revoked; the next page asks for the password
 		return
 	}
 	page.SetSessionCookies(q.W, q.R, bound, who)
@@ -50,7 +52,7 @@ func (q *request) handleLoginPage() error {
 		q.Redirect("/claim")
 		return nil
 	}
-	if q.cfg.Circle.HasRetired() { // it knows nobody any more
+	if q.cfg.Circle.HasRetired() { // the box has no accounts any more
 		q.Redirect("/box/retire")
 		return nil
 	}
@@ -59,17 +61,18 @@ func (q *request) handleLoginPage() error {
 		return nil
 	}
 	f := q.NewForm()
-	f.Values["login"] = q.R.FormValue("login") // of somebody who just arrived
+	f.Values["login"] = q.R.FormValue("login") // prefilled after an expired auto-login link
 	return q.renderLogin(f)
 }
 
-// loginBody is the box, whether its card asks for a new password, and whether passkeys
-// work here: they belong to the circle's public name.
+// loginBody is the template data of the login page. It describes the box, and says whether the box
+// has been asked for a password reset and whether passkeys work here. Passkeys are bound to the
+// circle's public domain.
 type loginBody struct {
 	page.BoxNames
 	Reset, Passkeys bool
-	Lost            bool // this browser was logged in, and nobody logged out here
-	FromApp         bool // an app has sent them here
+	Lost            bool // the browser had a session that ended without a logout here
+	FromApp         bool // an app sent the user to this page
 }
 
 func (q *request) renderLogin(f *page.Form) error {
@@ -91,7 +94,7 @@ func (q *request) handleLogin() error {
 	}
 	if !f.Require("login", "password") {
 		if f.Get("login") == "" {
-			f.AddError("login", "need.who") // it was chosen long ago
+			f.AddError("login", "need.who") // the default message asks the user to choose a login name, but they have one
 		}
 		return q.renderLogin(f)
 	}
@@ -113,7 +116,7 @@ func (q *request) handleLogin() error {
 	return nil
 }
 
-// logInWithPassword logs a person in; the answer carries the cookie.
+// logInWithPassword logs a user in with a password, and sets the session cookie on the response.
 func (q *request) logInWithPassword(login, password string) error {
 	token, s, err := q.cfg.Sessions.Login(q.R.Context(), login, password)
 	if err == nil {
@@ -123,7 +126,7 @@ func (q *request) logInWithPassword(login, password string) error {
 	return err
 }
 
-// handleLogout ends the session of this browser, so that a copy of its cookie opens nothing either.
+// handleLogout revokes the session of this browser, so that a copy of its cookie is useless too.
 func (q *request) handleLogout() error {
 	to := "/login"
 	if token, ok := cookie.SessionToken(q.R); ok && !q.cfg.Sessions.Logout(q.R.Context(), token) {

@@ -14,14 +14,15 @@ import (
 	"redhen/provision/p2p/localname"
 )
 
-// ShareLinkConfig is what links stand on; without Links there are none.
+// ShareLinkConfig holds the dependencies of share links. If Links is nil, share links are disabled.
 type ShareLinkConfig struct {
 	Links *sharelink.Manager
-	// Shaper is the share of all visitors.
+	// Shaper limits the bandwidth that all visitors share.
 	Shaper *shaper.Shaper
 }
 
-// mountShareLinks serves the pages on which people make links, and those that links open. Visitors have no session, whoever is logged in.
+// mountShareLinks registers the pages on which users create share links, and the pages that those
+// links open. The latter are served without a session, even if a user is logged in.
 func (s *Server) mountShareLinks() {
 	o := s.cfg.ShareLinks
 	if o.Links == nil || s.cfg.Albums == nil {
@@ -37,7 +38,8 @@ func (s *Server) mountShareLinks() {
 	}
 }
 
-// shareLinkBaseURLs are of the circle, where they can be, and not of this house: it may be the one that burns.
+// shareLinkBaseURLs returns the base URLs for share links. Where possible they belong to the circle
+// rather than to this house, because this house may be the one that burns.
 func (q *request) shareLinkBaseURLs() linksui.BaseURLs {
 	d := linksui.BaseURLs{ThisHouse: q.localBaseURL()}
 	if name := q.workingPublicDomain(); name != "" {
@@ -45,19 +47,20 @@ func (q *request) shareLinkBaseURLs() linksui.BaseURLs {
 	}
 	label, local := strings.CutSuffix(q.BoxHostName(), ".local")
 	if !local || !slices.Contains(localname.LabelsFor(q.cfg.Circle.Roster()).BoxLabels(q.cfg.Box), label) {
-		return d // nobody answers to names here
+		return d // no .local names are served here
 	}
 	d.AnyHouse = "http://" + page.SharedHostName
 	if _, port, err := net.SplitHostPort(q.R.Host); err == nil && q.R.TLS == nil {
 		d.AnyHouse += ":" + port
 	}
 	if at := q.IPBaseURL(q.R); q.R.TLS == nil && at != "" && !strings.HasPrefix(at, "http://127.") {
-		d.ThisHouse = at // for phones that know no such names
+		d.ThisHouse = at // for phones that cannot resolve .local names
 	}
 	return d
 }
 
-// visitorBandwidthText tells a keeper what visitors had of the line; rests is empty until that is all.
+// visitorBandwidthText describes for a keeper how much bandwidth visitors have used. Once their
+// allowance is used up, it returns limitNotice instead of usage.
 func (q *request) visitorBandwidthText() (usage, limitNotice string) {
 	if q.cfg.ShareLinks.Shaper == nil {
 		return "", ""

@@ -13,7 +13,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// shareLinkNode is the node as links ask it.
+// shareLinkNode extends fakeNode with the methods that share links need.
 type shareLinkNode struct{ *fakeNode }
 
 func (shareLinkNode) AgreedTime() time.Time         { return time.Now() }

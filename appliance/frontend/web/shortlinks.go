@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// shortLinkStore are short addresses for whoever has no camera and types: a code that every house
-// opens is too long for that. They lead on at this box alone, while it runs.
+// shortLinkStore holds short URLs for users who have no camera and must type, since a code that
+// works at every house is too long for that. A short URL works only at this box, and only until it
+// restarts.
 type shortLinkStore struct {
 	now func() time.Time
 
@@ -24,15 +25,15 @@ type shortLink struct {
 
 const maxShortLinks = 500
 
-// The alphabet has no two signs that look alike (Crockford's base 32).
+// shortCodeEncoding uses Crockford's base 32 alphabet, in which no two characters look alike.
 var shortCodeEncoding = base32.NewEncoding("0123456789abcdefghjkmnpqrstvwxyz").WithPadding(base32.NoPadding)
 
 func newShortLinkStore(now func() time.Time) *shortLinkStore {
 	return &shortLinkStore{now: now, byCode: map[string]shortLink{}}
 }
 
-// add returns the short code of a path, "hxk4-92mf-7qdt": 60 random bits. When there are too
-// many, the one that ends first goes.
+// add stores a path and returns its short code, such as "hxk4-92mf-7qdt", which has 60 random bits.
+// If the store is full, the link that expires first is evicted.
 func (s *shortLinkStore) add(target string, expires time.Time) string {
 	var b [8]byte
 	rand.Read(b[:]) // never fails (crypto/rand, Go 1.24)
@@ -54,7 +55,7 @@ func (s *shortLinkStore) add(target string, expires time.Time) string {
 	return strings.Join([]string{code[:4], code[4:8], code[8:]}, "-")
 }
 
-// lookup returns the path of a typed code that holds.
+// lookup returns the path for a typed code. It returns false if the code is unknown or has expired.
 func (s *shortLinkStore) lookup(typed string) (target string, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -62,7 +63,8 @@ func (s *shortLinkStore) lookup(typed string) (target string, ok bool) {
 	return found.target, ok && !s.now().After(found.expires)
 }
 
-// normalizeShortCode forgives what people type for a letter or digit that looks alike.
+// normalizeShortCode lower-cases a typed code, removes separators, and replaces letters with the
+// digits that they resemble.
 func normalizeShortCode(typed string) string {
 	return strings.NewReplacer("-", "", " ", "", "o", "0", "i", "1", "l", "1").Replace(strings.ToLower(typed))
 }

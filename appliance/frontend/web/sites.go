@@ -7,7 +7,7 @@ import (
 	"redhen/provision/ident"
 )
 
-// mountSites serves the pages of those who make websites.
+// mountSites registers the pages for creating and editing websites.
 func (s *Server) mountSites() {
 	if s.cfg.Sites.Sites == nil || s.cfg.SiteAccess == nil || s.cfg.ReadOnlyReason != nil {
 		return
@@ -22,7 +22,7 @@ func (s *Server) mountSites() {
 	}
 }
 
-// orphanedSiteCards asks a keeper about sites that have no maker left.
+// orphanedSiteCards returns a card that asks a keeper about sites that have no editor left.
 func (q *request) orphanedSiteCards() []actionCard {
 	if q.sitePages == nil {
 		return nil
@@ -33,7 +33,7 @@ func (q *request) orphanedSiteCards() []actionCard {
 	return nil
 }
 
-// siteRemovalNotice says what becomes of somebody's sites when their account ends.
+// siteRemovalNotice explains what happens to a user's sites when the account is removed.
 func (q *request) siteRemovalNotice(who ident.AccountID) string {
 	if q.sitePages == nil {
 		return ""

@@ -2,12 +2,12 @@ package web
 
 import "redhen/appliance/health/status"
 
-// isOutOfCircle reports whether this box has parted from its circle, or was called stolen.
+// isOutOfCircle reports whether this box has split from its circle, or has been declared stolen.
 func (s *Server) isOutOfCircle() bool {
 	return s.splitPages != nil && s.cfg.CircleSplits.Exclusion() != nil
 }
 
-// splitCards are what partings ask of whoever looks.
+// splitCards returns the current user's action cards about circle splits.
 func (q *request) splitCards() (list []actionCard) {
 	if q.splitPages == nil {
 		return nil
@@ -18,7 +18,7 @@ func (q *request) splitCards() (list []actionCard) {
 	return list
 }
 
-// canChooseSplitSide reports whether the person can choose a side of a parting.
+// canChooseSplitSide reports whether the user can choose a side of a circle split.
 func (q *request) canChooseSplitSide() bool {
 	if q.splitPages == nil {
 		return false

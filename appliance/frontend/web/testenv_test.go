@@ -36,8 +36,8 @@ import (
 
 const testPassword = "three brown hens"
 
-// testEnv is a box with its pages: the real circle, accounts and status over a
-// directory in memory, and no other box.
+// testEnv is one box with its web UI. It uses the real circle, account and status packages on top
+// of an in-memory circle state. No other box runs.
 type testEnv struct {
 	*circle.Circle
 	t              testing.TB
@@ -51,7 +51,7 @@ type testEnv struct {
 	peerLinks      []p2p.Link
 	nearbyBoxes    []ident.BoxID
 	unclaimedBoxes []netip.Addr
-	// joinFunc stands for the other boxes.
+	// joinFunc simulates the other boxes during an attempt to join.
 	joinFunc     func(ctx context.Context, progress func(pair.JoinProgress)) error
 	previewFunc  func() (pair.TicketPreview, error)
 	maintenance  *fakeMaintenance
@@ -61,15 +61,15 @@ type testEnv struct {
 	freeDomain   *fakeFreeDomainProvider
 }
 
-// fakeNode is a raftnode without raft.
+// fakeNode is a stand-in for [raftnode.Node] that applies commands directly, without Raft.
 type fakeNode struct {
 	key ident.Key
 
-	mu           sync.Mutex // guards what follows
+	mu           sync.Mutex // guards the fields below
 	machine      circlestate.StateMachine
 	state        *kv.Layer
 	appliedIndex uint64
-	partitioned  bool // nothing is decided
+	partitioned  bool // if set, no command is committed
 	takeOver     func(lost []ident.BoxID, sign func(circlestate.View) (roster.Change, error)) error
 	statusesFunc func() []raftnode.Status
 }
@@ -80,7 +80,7 @@ func (n *fakeNode) ViewCircleState(fn func(circlestate.View) error) error {
 	return fn(n.machine.View(n.state))
 }
 
-func (n *fakeNode) Partitioned() bool { return false } // as in the first seconds
+func (n *fakeNode) Partitioned() bool { return false } // as in the first seconds of a partition
 
 func (n *fakeNode) ProposeCommand(_ context.Context, c circlestate.Command) (circlestate.Outcome, error) {
 	n.mu.Lock()
@@ -117,7 +117,7 @@ func (n *fakeNode) TakeOver(_ context.Context, lost []ident.BoxID, sign func(cir
 	return raftnode.ErrQuorumRemains
 }
 
-// commitTakeover is a takeOver that the circle hears of.
+// commitTakeover is a value for takeOver that commits the takeover to the circle state.
 func (n *fakeNode) commitTakeover(_ []ident.BoxID, sign func(circlestate.View) (roster.Change, error)) error {
 	var change roster.Change
 	err := n.ViewCircleState(func(v circlestate.View) (err error) {
@@ -140,11 +140,11 @@ func (n *fakeNode) CircleStatus(context.Context) ([]raftnode.Status, error) {
 	return n.statusesFunc(), nil
 }
 
-// fakeInviter is where boxes of the test wait.
+// fakeInviter holds the boxes that a test has put in the queue for approval.
 type fakeInviter struct {
 	*pair.Inviter
 
-	mu        sync.Mutex // guards waiting and said
+	mu        sync.Mutex // guards the fields below
 	pending   []pair.PendingJoin
 	decisions []string
 }
@@ -170,6 +170,7 @@ func (d *fakeInviter) recordDecision(decision string, box ident.BoxID) error {
 	return nil
 }
 
+// testBoxKey returns the deterministic key of test box n. Box 1 is the box under test.
 func testBoxKey(n int) ident.Key {
 	k, err := ident.KeyFromSeed(bytes.Repeat([]byte{byte(n)}, 32))
 	if err != nil {
@@ -180,7 +181,7 @@ func testBoxKey(n int) ident.Key {
 
 func newTestEnv(t testing.TB) *testEnv { return newTestEnvWith(t, func(*Config) {}) }
 
-// newTestEnvWith is one whose pages are set up otherwise.
+// newTestEnvWith is like newTestEnv, but calls change to adjust the Config first.
 func newTestEnvWith(t testing.TB, change func(*Config)) *testEnv {
 	t.Helper()
 	w := &testEnv{t: t, key: testBoxKey(1), stores: map[string]*spacetest.Store{}, now: time.Now, offlineBoxes: map[ident.BoxID]bool{}}
@@ -222,20 +223,21 @@ func newTestEnvWith(t testing.TB, change func(*Config)) *testEnv {
 	return w
 }
 
-// Join implements Founder without a network.
+// Join implements EnrollmentService without a network.
 func (w *testEnv) Join(ctx context.Context, _ string, _ circle.BoxLocation, _ circle.UserDetails, progress func(pair.JoinProgress)) error {
 	return w.joinFunc(ctx, progress)
 }
 
-// PreviewTicket implements Founder without a network.
+// PreviewTicket implements EnrollmentService without a network.
 func (w *testEnv) PreviewTicket(context.Context, string) (pair.TicketPreview, error) {
 	return w.previewFunc()
 }
 
-// Partitioned implements People: while nothing is decided, nothing new is heard either.
+// Partitioned implements AccountService. While the fake node commits nothing, the box learns
+// nothing new either.
 func (w *testEnv) Partitioned() bool { return w.node.partitioned }
 
-// SpaceNames implements Spaces.
+// SpaceNames implements SpaceOpener.
 func (w *testEnv) SpaceNames(_ context.Context, id ident.AccountID) ([]string, error) {
 	accounts, err := w.Accounts()
 	for _, a := range accounts {
@@ -246,7 +248,7 @@ func (w *testEnv) SpaceNames(_ context.Context, id ident.AccountID) ([]string, e
 	return nil, err
 }
 
-// Space implements Spaces.
+// Space implements SpaceOpener.
 func (w *testEnv) Space(ctx context.Context, id ident.AccountID, name string) (*space.FS, error) {
 	names, err := w.SpaceNames(ctx, id)
 	if err != nil || len(names) == 0 || names[0] != name {
@@ -265,7 +267,7 @@ func (w *testEnv) spaceStore(name string) *spacetest.Store {
 	return s
 }
 
-// createCircle makes the box ada's, in the circle Riverside.
+// createCircle creates the circle Riverside, with Ada as the keeper of this box.
 func (w *testEnv) createCircle() {
 	w.t.Helper()
 	err := w.Create(context.Background(), "Riverside", circle.BoxLocation{House: "Mill Lane", Box: "Mabel"}, circle.UserDetails{Login: "ada", FullName: "Ada Brown", Password: testPassword})
@@ -274,7 +276,7 @@ func (w *testEnv) createCircle() {
 	}
 }
 
-// admitBox lets in a box of another house, whose keeper is new.
+// admitBox adds box n to the circle, in a new house and with a new keeper.
 func (w *testEnv) admitBox(n int, house, box, login, name string) {
 	w.t.Helper()
 	hasher := account.NewHasher(account.HashCost{Passes: 1, MemoryKiB: 64})
@@ -283,7 +285,7 @@ func (w *testEnv) admitBox(n int, house, box, login, name string) {
 		w.t.Fatal(err)
 	}
 	acc.Space = ident.ShardID(100 + n)
-	first, _ := w.node.InitialReplicas(acc.Space, acc.ID, 0) // it never fails
+	first, _ := w.node.InitialReplicas(acc.Space, acc.ID, 0) // never fails
 	out, err := w.node.ProposeCommand(context.Background(), circlestate.Command{AdmitBox: &circlestate.AdmitBox{
 		Account: &acc, Space: &circlestate.SpaceSpec{Space: circlestate.Space{ID: acc.Space, Name: login, Owner: acc.ID}, Replicas: first},
 		Change: roster.NewAdmit(roster.AdmitBody{
@@ -297,7 +299,8 @@ func (w *testEnv) admitBox(n int, house, box, login, name string) {
 	}
 }
 
-// simulatedStatuses is what the boxes would say while all is well.
+// simulatedStatuses returns the statuses that healthy boxes would report, except for the boxes that
+// the test has marked as offline.
 func (w *testEnv) simulatedStatuses() []raftnode.Status {
 	now := time.Now().UnixMilli()
 	own := raftnode.Status{Box: w.key.BoxID(), Time: now, ChunkBytes: 5_230_000_000}
@@ -314,7 +317,7 @@ func (w *testEnv) simulatedStatuses() []raftnode.Status {
 		}
 	}
 	shards := []ident.ShardID{ident.CircleShard}
-	accounts, _ := w.Accounts() // a fault shows as a missing space
+	accounts, _ := w.Accounts() // on error, the missing spaces make the test fail
 	for _, a := range accounts {
 		shards = append(shards, a.Space)
 	}
@@ -324,32 +327,32 @@ func (w *testEnv) simulatedStatuses() []raftnode.Status {
 	return list
 }
 
-// newPageRequest is one for the parts of pages.
+// newPageRequest returns a request for rendering parts of pages.
 func (w *testEnv) newPageRequest(method, path string) *page.Request {
 	return w.server.renderer.NewRequest(httptest.NewRecorder(), httptest.NewRequest(method, path, nil))
 }
 
-// homeClientAddr is the address from which forms are sent.
+// homeClientAddr is the client address on the home network from which forms are sent by default.
 const homeClientAddr = "192.168.1.5:4711"
 
-// testBrowser is a person's browser: it keeps cookies and follows redirects.
+// testBrowser simulates a user's browser. It stores cookies and follows redirects.
 type testBrowser struct {
 	t              testing.TB
 	env            *testEnv
 	host           string
 	cookies        map[string]string
-	path           string   // where it is
-	remoteAddr     string   // its address; empty: one that no network here has
-	formRemoteAddr string   // the address from which it sends forms; empty: homeClientAddr
-	referer        string   // of the forms that it sends
-	uploadFields   []string // pairs that are sent beside a file
+	path           string   // the path of the current page
+	remoteAddr     string   // client address for GET requests; empty means one outside the local network
+	formRemoteAddr string   // client address for forms; empty means homeClientAddr
+	referer        string   // the Referer header of forms
+	uploadFields   []string // name and value pairs that are sent along with uploaded files
 }
 
 func (env *testEnv) newBrowser() *testBrowser {
 	return &testBrowser{t: env.t, env: env, host: "192.168.1.20", cookies: map[string]string{}}
 }
 
-// newLoggedInBrowser is a browser of somebody who has logged in.
+// newLoggedInBrowser returns a browser in which the given user has logged in.
 func (w *testEnv) newLoggedInBrowser(login string) *testBrowser {
 	w.t.Helper()
 	b := w.newBrowser()
@@ -373,11 +376,12 @@ func (b *testBrowser) do(r *http.Request) *http.Response {
 	return res
 }
 
-// get opens a page, following redirects, and returns its text and status.
+// get loads a page, following redirects, and returns its body and status code.
 func (b *testBrowser) get(path string) (string, int) { return b.navigate(path, false) }
 
-// navigate is get, after a form or not: a browser does not follow a form to another host name,
-// since form-action 'self' holds for all redirects on its way (CSP Level 3 §6.4.2).
+// navigate loads a page and follows redirects. If afterForm is set, a redirect to another host name
+// fails the test. A browser would not follow it, because form-action 'self' applies to all
+// redirects after a form (CSP Level 3 §6.4.2).
 func (b *testBrowser) navigate(path string, afterForm bool) (string, int) {
 	b.t.Helper()
 	for range 5 {
@@ -410,7 +414,7 @@ func (b *testBrowser) readBody(res *http.Response) string {
 	return string(text)
 }
 
-// post sends a form as a browser does, and returns the page that follows.
+// post submits a form as a browser does, and returns the resulting page and its status code.
 func (b *testBrowser) post(path string, pairs ...string) (string, int) {
 	values := url.Values{}
 	for i := 0; i+1 < len(pairs); i += 2 {
@@ -419,7 +423,7 @@ func (b *testBrowser) post(path string, pairs ...string) (string, int) {
 	return b.submit(path, "application/x-www-form-urlencoded", strings.NewReader(values.Encode()))
 }
 
-// upload sends files, given as pairs of name and content.
+// upload submits files, which are given as pairs of name and content.
 func (b *testBrowser) upload(path, field string, pairs ...string) (string, int) {
 	var body bytes.Buffer
 	mw := multipart.NewWriter(&body)
@@ -451,6 +455,7 @@ func (b *testBrowser) submit(path, contentType string, body io.Reader) (string, 
 	return b.readBody(res), res.StatusCode
 }
 
+// newSingleBoxEnv returns a circle of one box, and a browser in which its keeper Ada is logged in.
 func newSingleBoxEnv(t *testing.T) (*testEnv, *testBrowser) {
 	t.Helper()
 	w := newTestEnv(t)
@@ -458,12 +463,13 @@ func newSingleBoxEnv(t *testing.T) (*testEnv, *testBrowser) {
 	return w, w.newLoggedInBrowser("ada")
 }
 
-// textBetween returns what stands between two texts.
+// textBetween returns the part of s between the first occurrence of from and the next occurrence of
+// to.
 func textBetween(s, from, to string) string {
 	_, rest, _ := strings.Cut(s, from)
 	got, _, _ := strings.Cut(rest, to)
 	return got
 }
 
-// Barrier implements circle.Node: the state in memory is always current.
+// Barrier implements [circle.Node]. The in-memory state is always current.
 func (*fakeNode) Barrier(context.Context) error { return nil }

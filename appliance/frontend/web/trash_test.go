@@ -20,7 +20,7 @@ import (
 
 const testPhotoContent = "a hen in the sun"
 
-// fixedTrashStore is a space in which all that was removed is testPhotoContent.
+// fixedTrashStore is a store that reports the content of every trashed file as testPhotoContent.
 type fixedTrashStore struct{ *spacetest.Store }
 
 func (fixedTrashStore) EstimatePurge(_ context.Context, nodes []catalog.NodeID) ([]manifest.Fingerprint, int64, error) {
@@ -32,6 +32,7 @@ func (w *testEnv) newTrash() trash.Purger {
 	return trash.Purger{Circle: w.node, Now: time.Now, OpenStore: func(s circlestate.Space) trash.Store { return fixedTrashStore{w.spaceStore(s.Name)} }}
 }
 
+// mustCommit applies a command to the circle state, and fails the test if it is rejected.
 func (w *testEnv) mustCommit(c circlestate.Command) {
 	w.t.Helper()
 	if out, err := w.node.ProposeCommand(w.t.Context(), c); err != nil || out.Code != circlestate.Done {
@@ -39,7 +40,8 @@ func (w *testEnv) mustCommit(c circlestate.Command) {
 	}
 }
 
-// newEnvWithTrash is Ada, who has removed two photos, at level 2.
+// newEnvWithTrash returns a circle at format level 2 in which Ada has two photos in the trash, and
+// her browser.
 func newEnvWithTrash(t *testing.T) (*testEnv, *testBrowser) {
 	w, b := newSingleBoxEnv(t)
 	for _, name := range []string{"egg.jpg", "hen.jpg"} {
@@ -50,6 +52,8 @@ func newEnvWithTrash(t *testing.T) (*testEnv, *testBrowser) {
 	return w, b
 }
 
+// extractSeenToken returns the token with which a purge form identifies the trash contents that the
+// user saw.
 func extractSeenToken(body string) string {
 	return regexp.MustCompile(`name="seen" value="(\w+)"`).FindStringSubmatch(body)[1]
 }

@@ -15,11 +15,13 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// labeledURL is an address at which the circle answers, and where it works.
+// labeledURL is a URL at which the circle can be reached, with a label that says from where it
+// works.
 type labeledURL struct{ Where, URL string }
 
-// reachableURLs lists the addresses for a path: that which works from everywhere, if there is one; that
-// of this house; and the one by which the box of any house answers on its own network.
+// reachableURLs lists the URLs for a path. The first is the public URL that works from everywhere,
+// if there is one. Next is the local URL of this house. The last is the redhen.local URL, at which
+// the box of any other house answers on its own network.
 func (q *request) reachableURLs(path string) (list []labeledURL) {
 	if publicBase := q.publicBaseURL(); publicBase != "" {
 		list = append(list, labeledURL{q.Translate("door.world"), publicBase + path})
@@ -38,7 +40,7 @@ func (q *request) reachableURLs(path string) (list []labeledURL) {
 	return list
 }
 
-// otherHouseNames are the names of all houses but this one.
+// otherHouseNames returns the sorted names of all houses except this one.
 func (q *request) otherHouseNames() (names []string) {
 	here := q.LocalBoxNames().House
 	for _, h := range q.cfg.Circle.Roster().Houses() {
@@ -50,9 +52,9 @@ func (q *request) otherHouseNames() (names []string) {
 	return names
 }
 
-// publicBaseURL is the start of addresses that work from everywhere, empty while none does. It is the
-// name of this house, below that of the circle: so whoever comes by it comes to this box first,
-// which made what they open, and to others when it is away.
+// publicBaseURL returns the base of URLs that work from everywhere, or "" while there is none. It
+// prefers this house's subdomain of the circle's domain. A client then reaches this box first,
+// which created what the client is opening, and reaches other boxes when this one is offline.
 func (q *request) publicBaseURL() string {
 	n := q.workingPublicName()
 	if n.Domain == "" {
@@ -70,7 +72,8 @@ func (q *request) publicBaseURL() string {
 	return "https://" + n.Domain
 }
 
-// workingPublicName is the public name of the circle; zero while there is none, or as good as none.
+// workingPublicName returns the public name of the circle. The result is zero if the circle has no
+// such name, or if the name does not work.
 func (s *Server) workingPublicName() api.DomainStatus {
 	if s.cfg.PublicDomain == nil {
 		return api.DomainStatus{}
@@ -82,13 +85,15 @@ func (s *Server) workingPublicName() api.DomainStatus {
 	return n
 }
 
+// workingPublicDomain returns the public domain of the circle, or "" if it has none that works.
 func (s *Server) workingPublicDomain() string { return s.workingPublicName().Domain }
 
-// localBaseURL is the start of addresses that others on the network of this house can open: the one
-// at which the person is, unless that works for them alone. Empty: none is known.
+// localBaseURL returns the base of URLs that other devices on this house's network can open, or ""
+// if none is known. It is the address that the user is using, unless that is a loopback address or
+// the request came over HTTPS.
 func (q *request) localBaseURL() string {
 	host := page.NormalizeHost(q.R.Host)
-	addr, _ := netip.ParseAddr(host) // a name is no address
+	addr, _ := netip.ParseAddr(host) // a host name yields the zero address, which is not loopback
 	isLoopback := host == "localhost" || addr.IsLoopback()
 	if q.R.TLS == nil && !isLoopback {
 		return q.BaseURL()
@@ -100,12 +105,12 @@ func (q *request) localBaseURL() string {
 		return "http://" + q.BoxHostName()
 	}
 	if isLoopback {
-		return q.BaseURL() // nobody answers to names here: a circle for trying out, on one machine
+		return q.BaseURL() // no .local names are served here, as in a demo circle on one machine
 	}
 	return ""
 }
 
-// pendingInvitation is an invitation to a person that holds.
+// pendingInvitation is the template data for an invitation to a user that is still valid.
 type pendingInvitation struct{ ID, Name, By, Until string }
 
 func (q *request) listPendingInvitations() (list []pendingInvitation, err error) {
@@ -117,7 +122,7 @@ func (q *request) listPendingInvitations() (list []pendingInvitation, err error)
 	return list, err
 }
 
-// handleRevokeInvitation takes an invitation back.
+// handleRevokeInvitation revokes an invitation to a user.
 func (q *request) handleRevokeInvitation() error {
 	if !q.IsKeeper() {
 		return q.RenderKeepersOnly()
@@ -133,7 +138,9 @@ func (q *request) handleRevokeInvitation() error {
 	return nil
 }
 
+// invitationID returns the ID by which forms refer to an invitation: the first 8 bytes of its hash,
+// in hex.
 func invitationID(i circlestate.Invite) string { return hex.EncodeToString(i.Hash[:8]) }
 
-// fromUnixMilli reads a time that is stored in milliseconds.
+// fromUnixMilli converts a stored time in Unix milliseconds.
 func fromUnixMilli(ms int64) time.Time { return time.UnixMilli(ms) }

@@ -7,7 +7,8 @@ import (
 	"redhen/appliance/frontend/sitehost/shaper"
 )
 
-// Rule: the keeper reads what visitors got of the line, and that the house rests when they have had all.
+// TestBoxSettings_ShowVisitorBandwidth checks that the keeper sees how much bandwidth visitors have
+// used, and that the house stops serving them once their allowance is used up.
 func TestBoxSettings_ShowVisitorBandwidth(t *testing.T) {
 	limiter := shaper.New(shaper.Config{MonthlyQuotaBytes: 2000})
 	w := newTestEnvWith(t, func(c *Config) { c.ShareLinks.Shaper = limiter })

@@ -1,6 +1,21 @@
-// Package web is the pages: plain HTML over plain http that work in any browser,
-// with or without JavaScript. It only translates between people and the packages
-// that do the work, which it knows by the interfaces below.
+// Package web serves the web UI of a box. The pages are plain HTML over plain HTTP, and work in any
+// browser with or without JavaScript.
+//
+// The package only translates between users and the packages that do the work, which it knows
+// through the interfaces in this file.
+//
+// The comments use these terms:
+//
+//   - A space is a replicated tree of files: those of a user, an album or a site.
+//   - To claim a new box is to become its keeper.
+//   - A ticket invites a box to join a circle. A gift is a box that a keeper has prepared for a
+//     friend.
+//   - The roster lists the boxes of a circle. A petition is a change of the roster that is waiting
+//     for signatures.
+//   - In a takeover, a keeper declares houses lost and the circle continues without them.
+//   - A drill is a test in which one house pretends to be lost. A scrub rereads stored data to find
+//     corruption.
+//   - The format level says which stored formats all boxes of the circle can read.
 package web
 
 import (
@@ -67,7 +82,8 @@ import (
 //go:embed templates
 var templates embed.FS
 
-// CircleService is what people decide; *circle.Circle does it.
+// CircleService is the set of operations with which users administer the circle. [circle.Circle]
+// implements it.
 type CircleService interface {
 	EnrollmentService
 	AccountService
@@ -79,58 +95,62 @@ type CircleService interface {
 	SettingsService
 }
 
-// EnrollmentService brings a fresh box into a circle, and others to it.
+// EnrollmentService brings an unclaimed box into a circle, and invites other boxes to that circle.
 type EnrollmentService interface {
 	IsClaimed() bool
 	HasRetired() bool
 	Roster() *roster.State
 	Create(ctx context.Context, name string, place circle.BoxLocation, keeper circle.UserDetails) error
 	Join(ctx context.Context, ticket string, place circle.BoxLocation, keeper circle.UserDetails, progress func(pair.JoinProgress)) error
-	// PreviewTicket tells where an invite leads, and asks for nothing.
+	// PreviewTicket reports which circle a ticket leads to, without asking to join it.
 	PreviewTicket(ctx context.Context, ticket string) (pair.TicketPreview, error)
 	InviteBox(ttl time.Duration) (ticket.Ticket, error)
-	// IsUnclaimedGift reports whether the box is a gift that waits for its keeper; Receive is by the keeper.
+	// IsUnclaimedGift reports whether the box is a gift that is waiting for its keeper.
+	// [EnrollmentService.ClaimGift] accepts the gift on behalf of that keeper.
 	IsUnclaimedGift() bool
 	ClaimGift(ctx context.Context, keeper circle.UserDetails) error
 }
 
-// AccountService are the accounts of the circle.
+// AccountService manages the accounts of the circle.
 type AccountService interface {
 	Accounts() ([]circlestate.Account, error)
 	Account(login string) (circlestate.Account, error)
 	SuggestLogin(person string) string
 	SetPassword(ctx context.Context, login, old, password string) error
-	// EndSessions logs a person out of every browser.
+	// EndSessions logs a user out of every browser.
 	EndSessions(ctx context.Context, login string) error
 	RemovePasskey(ctx context.Context, id ident.AccountID, key []byte) error
 	InviteAccount(ctx context.Context, by ident.AccountID, login, fullName string) (circle.Invitation, error)
-	// LookupInvitation returns what an invitation says, false when it does not hold; zero: unknown here.
+	// LookupInvitation returns the invitation with the given code. The boolean is false if the
+	// invitation is not valid, and the invitation is zero if this box does not know it.
 	LookupInvitation(code string) (circlestate.Invite, bool)
-	// Partitioned reports whether this box may not have heard yet what others know.
+	// Partitioned reports whether this box is partitioned, and so may not know yet what other boxes
+	// know.
 	Partitioned() bool
 	RedeemInvitation(ctx context.Context, code string, p circle.UserDetails) (circlestate.Account, error)
 	RemoveAccount(ctx context.Context, login string) error
 }
 
-// InvitationService are invitations to people that hold, and the help that a keeper gives.
+// InvitationService manages the pending invitations to users, and the password resets that a keeper
+// assists with.
 type InvitationService interface {
 	Invitations() ([]circlestate.Invite, error)
 	RevokeInvitation(ctx context.Context, hash [32]byte, by ident.AccountID) error
-	// ResetPasswordWithCode sets a new password by a code.
+	// ResetPasswordWithCode sets a new password with a reset code.
 	ResetPasswordWithCode(ctx context.Context, code, password string) (circlestate.Account, error)
 }
 
-// SettingsService are what a keeper decides about this box, and a person about their files.
+// SettingsService stores a keeper's settings for this box, and a user's settings for their files.
 type SettingsService interface {
 	BoxSettings() (circlestate.BoxSettings, error)
 	UpdateBoxSettings(ctx context.Context, by ident.AccountID, change func(*circlestate.BoxSettings)) error
-	// Rename gives this box and its house other names; see circle.Circle.
+	// Rename changes the names of this box and its house. See [circle.Circle].
 	Rename(ctx context.Context, by ident.AccountID, house, box string) error
 	WantedCopies(login string) (int, error)
 	SetWantedCopies(ctx context.Context, login string, n int) error
 }
 
-// BoxInviter is where boxes wait that want to join; *pair.Inviter does it.
+// BoxInviter manages tickets and the boxes that are waiting to join. [pair.Inviter] implements it.
 type BoxInviter interface {
 	PendingJoins() []pair.PendingJoin
 	Tickets() []pair.IssuedTicket
@@ -139,22 +159,25 @@ type BoxInviter interface {
 	Revoke(ticket string) error
 }
 
-// SessionService know who somebody is; *account.Authenticator does it.
+// SessionService authenticates users and manages their sessions. [account.Authenticator] implements
+// it.
 type SessionService interface {
 	Login(ctx context.Context, name, password string) (token string, s account.Session, err error)
 	VerifySession(token string) (account.Session, error)
 	RenewSession(token string) (string, account.Session, error)
-	// Logout ends a session; false: at other boxes only when they are in reach.
+	// Logout ends a session. If it returns false, the session ends at other boxes only once they
+	// are reachable.
 	Logout(ctx context.Context, token string) (everywhere bool)
-	// BindSessionToHost gives a session for a browser, which shows it at one host name alone.
+	// BindSessionToHost returns a session for a browser that is valid at one host name only.
 	BindSessionToHost(token, host string) (string, account.Session, error)
-	// IssueSession logs somebody in who proved otherwise who they are.
+	// IssueSession creates a session for a user who has authenticated in some other way than by
+	// password.
 	IssueSession(id ident.AccountID) (token string, s account.Session, err error)
 	LoginCodeService
 	connectui.LoginFlowService
 }
 
-// StatusReporter answer whether everything is safe; *status.Monitor does it.
+// StatusReporter reports whether the data of the circle is safe. [status.Monitor] implements it.
 type StatusReporter interface {
 	Report(ctx context.Context) (status.Report, error)
 	EventLogFor(reader ident.AccountID, in *i18n.Translator, limit int) ([]status.EventLine, error)
@@ -162,49 +185,54 @@ type StatusReporter interface {
 	maintenanceui.NearbyBoxLister
 }
 
-// SpaceOpener finds the spaces that an account may see.
+// SpaceOpener finds the spaces that an account may access.
 type SpaceOpener interface {
-	// SpaceNames returns their names; that of the account's own space is the login name.
+	// SpaceNames returns the names of those spaces. An account's own space has the account's login
+	// name.
 	SpaceNames(ctx context.Context, account ident.AccountID) ([]string, error)
-	// Space returns the account's view of one, space.ErrNotFound when it has none of that name.
+	// Space returns the account's view of a space. It returns [space.ErrNotFound] if the account
+	// has no space of that name.
 	Space(ctx context.Context, account ident.AccountID, name string) (*space.FS, error)
 }
 
-// ClaimGuard guards a fresh box; *Rule does it.
+// ClaimGuard decides who may claim a box that has no keeper yet. ClaimPolicy implements it.
 type ClaimGuard interface {
-	// NeedsCode reports whether somebody at this address must know the code.
+	// NeedsCode reports whether a client at this address must supply the setup code.
 	NeedsCode(from netip.Addr) bool
-	// Check returns nil when the box may be claimed from this address with this code, else
-	// ErrWrongClaimCode, ErrClosed or *account.ThrottledError.
+	// Check returns nil if the box may be claimed from this address with this code. Otherwise it
+	// returns [page.ErrWrongClaimCode], [page.ErrClaimWindowClosed] or a *[account.ThrottledError].
 	Check(from netip.Addr, code string) error
 }
 
-// MaintenanceConfig is what people do for the circle and the box; see package care.
+// MaintenanceConfig holds the dependencies of the maintenance pages for the circle and the box. See
+// package maintenanceui.
 type MaintenanceConfig struct {
-	RecordRestore func(context.Context) error // records a restore from an old copy
+	RecordRestore func(context.Context) error // records that the box was restored from an old backup
 	Drills        maintenanceui.DrillRunner
 	Scrubber      maintenanceui.Scrubber
-	Updates       maintenanceui.Updater          // nil: the box has no slots
-	Disks         maintenanceui.DataDiskSelector // nil: the same
+	Updates       maintenanceui.Updater          // nil if the box has no update slots
+	Disks         maintenanceui.DataDiskSelector // nil if the box cannot move its data to another disk
 	PublicDHT     maintenanceui.ExternalPeerConfig
 	FactoryReset  maintenanceui.FactoryResetter
-	CardWriter    giftui.CardFlasher // nil: the box writes no cards
+	CardWriter    giftui.CardFlasher // nil if the box cannot write SD cards
 }
 
-// DiskAdopter are disks with the data of a box that ran from another card.
+// DiskAdopter finds disks with the data of a box that ran from another SD card.
 type DiskAdopter interface {
 	AdoptableDisks() []datadisk.Candidate
-	// AdoptDisk has this box be that one, after a restart.
+	// AdoptDisk makes this box continue as the box on the given disk, after a restart.
 	AdoptDisk(device string) (datadisk.Candidate, error)
 }
 
-// FirstBootSetup is what the card of the box asks for, and how far that is; *firstboot.Setup does it.
+// FirstBootSetup is the setup that the box's SD card requests, and its progress. [firstboot.Setup]
+// implements it.
 type FirstBootSetup interface {
 	State() firstboot.State
 	Changed() <-chan struct{}
 	// ClearClaimCode forgets the code of the gift card.
 	ClearClaimCode()
-	// KeeperLogin and Reset are the login name of this box's keeper, and a new password for it.
+	// KeeperLogin returns the login name of this box's keeper. [FirstBootSetup.ResetKeeperPassword]
+	// sets a new password for that keeper.
 	KeeperLogin() (string, error)
 	ResetKeeperPassword(ctx context.Context, password string) error
 }
@@ -217,7 +245,9 @@ var (
 	_ StatusReporter = (*status.Monitor)(nil)
 )
 
-// Config is what the pages stand on. All but the last group is needed.
+// Config holds the dependencies of a Server. Box, Circle, Inviter, Sessions, Status, Spaces,
+// ClaimGuard and Rejoins are required. So are [MaintenanceConfig.Drills],
+// [MaintenanceConfig.Scrubber], [MaintenanceConfig.PublicDHT] and [MaintenanceConfig.FactoryReset].
 type Config struct {
 	Box           ident.BoxID
 	Circle        CircleService
@@ -226,68 +256,82 @@ type Config struct {
 	Status        StatusReporter
 	Spaces        SpaceOpener
 	Trash         trash.Purger
-	LanguagePrefs *langpref.Store // nil: those of Spaces
+	LanguagePrefs *langpref.Store // nil means preferences stored in Spaces
 	ClaimGuard    ClaimGuard
 	Rejoins       recoveryui.RejoinManager
 	Maintenance   MaintenanceConfig
 
-	// CircleSplits is how the circle becomes two; nil: there are no pages for that.
+	// CircleSplits splits the circle in two. If it is nil, the pages for that are disabled.
 	CircleSplits *circlesplit.Manager
-	// CodeGuard guards what needs the code always: to receive a gift, and a new password; nil: nobody may.
+	// CodeGuard guards the actions that always need the box's code: receiving a gift and resetting
+	// the keeper's password. If it is nil, nobody may perform them.
 	CodeGuard ClaimGuard
-	// Handover gives boxes other keepers; nil: there are no pages for that.
+	// Handover transfers boxes to other keepers. If it is nil, the pages for that are disabled.
 	Handover *handover.Manager
-	// ReadOnlyReason says why the box does nothing but show its files; nil: it does all.
+	// ReadOnlyReason returns the reason why the box only shows its files and does nothing else. It
+	// is nil if the box is fully operational.
 	ReadOnlyReason func() degraded.Reason
-	// FirstBoot is what the card asks for; nil: there is no card.
+	// FirstBoot is the setup that the SD card requests. It is nil if the box has no SD card.
 	FirstBoot FirstBootSetup
 
-	// HostNames are the host names of this box, such as "mill-lane.local", the best one
-	// first; redhen.local, localhost and all IP addresses are names of every box.
+	// HostNames returns the host names of this box, such as "mill-lane.local", with the preferred
+	// name first. In addition, every box answers to redhen.local, localhost and any IP address.
 	HostNames func() []string
-	// RequiredImageText says with an invite which redhen the new box is to have; nil, or empty: any.
+	// RequiredImageText returns the text, shown with an invitation, that says which redhen image
+	// the new box needs. If it is nil or returns "", any image will do.
 	RequiredImageText func(*i18n.Translator) string
-	// Evictions notes that a notice was read, and has lost spaces begin anew; nil: neither happens here.
+	// Evictions records that an eviction notice was read, and resets lost spaces. If it is nil,
+	// this server does neither.
 	Evictions evictionui.RaftNode
-	// DiskAdopter are the disks that a fresh box may go on with; nil: there can be none.
+	// DiskAdopter finds the disks that an unclaimed box may adopt. It is nil if there can be no
+	// such disks.
 	DiskAdopter DiskAdopter
-	// Wifi is the radio of the box; nil: somebody else looks after it.
+	// Wifi controls the Wi-Fi adapter of the box. It is nil if something else manages the Wi-Fi.
 	Wifi wifiui.WifiController
-	// CircleMerge makes one circle of two; nil: there are no pages for that.
+	// CircleMerge merges two circles into one. If it is nil, the pages for that are disabled.
 	CircleMerge mergeui.MergeCoordinator
-	// PublicDomain is the public name of the circle; nil: it cannot have one here.
+	// PublicDomain manages the public domain of the circle. If it is nil, no domain can be set up
+	// here.
 	PublicDomain api.DomainManager
-	// FreeDomain gets a free one; nil: only somebody with a token can.
+	// FreeDomain registers a free domain. If it is nil, only a user who has a provider's token can
+	// set up a domain.
 	FreeDomain domainui.FreeDomainRegistrar
-	// Alerts tells people of trouble; nil: there is no page for that.
+	// Alerts notifies users of problems. If it is nil, the page for that is disabled.
 	Alerts *alert.Notifier
-	// Organizer has the calendars and contacts, which apps read too; nil: one of the pages' own.
+	// Organizer holds the calendars and contacts, which apps read too. If it is nil, the Server
+	// creates its own.
 	Organizer *organizer.Organizer
-	// Photos has the order and the prints of photos; nil: a Library of the pages' own, in memory.
+	// Photos holds the timeline and the thumbnails of photos. If it is nil, the Server creates its
+	// own in-memory library.
 	Photos *photos.Library
-	// Albums are what people show each other; nil: there are no pages for that.
+	// Albums manages the albums that users share with each other. If it is nil, the pages for that
+	// are disabled.
 	Albums *album.Albums
-	// Sites is for websites; without Sites in it there are no pages for them.
+	// Sites configures the pages for websites. They are disabled if [sitesui.Config.Sites] is nil.
 	Sites sitesui.Config
-	// Thumbnails and Uploads are those of the whole box, so that their bounds hold for it; nil: the pages' own.
+	// Thumbnails and Uploads are shared by the whole box, so that their limits apply to the box. If
+	// one is nil, the Server creates its own.
 	Thumbnails *thumbnail.Generator
 	Uploads    *upload.Manager
-	// PhotoImport is for bringing photos in; without a Porter there are no pages for that.
+	// PhotoImport configures the pages for importing photos. They are disabled if
+	// [importui.Config.Jobs] is nil.
 	PhotoImport importui.Config
-	// SiteAccess stands before the sites, and knows their addresses; nil: they have none.
+	// SiteAccess controls access to the hosted sites, and knows their addresses. If it is nil,
+	// sites have no addresses.
 	SiteAccess *access.Gate
-	// ShareLinks is for links.
+	// ShareLinks configures share links.
 	ShareLinks ShareLinkConfig
-	// NearbyBoxes are the other boxes of the circle on the network of this house.
+	// NearbyBoxes returns the other boxes of the circle that are on this house's network.
 	NearbyBoxes func() []ident.BoxID
-	// UnclaimedBoxes are the addresses of boxes on the network of this house that belong to nobody
-	// yet; it takes a second at most. nil: none are looked for.
+	// UnclaimedBoxes returns the addresses of the unclaimed boxes on this house's network. It takes
+	// at most one second. If it is nil, the Server does not look for such boxes.
 	UnclaimedBoxes func(context.Context) []netip.Addr
-	Logger         *slog.Logger     // nil: none
-	Now            func() time.Time // nil: time.Now; its location is that of the times on the pages
-	MonotonicNow   func() time.Time // with a monotonic reading, by which things in memory end; nil: Now
+	Logger         *slog.Logger     // nil disables logging
+	Now            func() time.Time // nil means time.Now; its location is the time zone of the pages
+	MonotonicNow   func() time.Time // monotonic clock for expiring in-memory state; nil means Now
 }
 
+// validate checks that the required fields are set, and fills in defaults for optional ones.
 func (c *Config) validate() error {
 	if c.Box == "" || c.Circle == nil || c.Inviter == nil || c.Sessions == nil || c.Status == nil || c.Spaces == nil || c.ClaimGuard == nil || c.Rejoins == nil || c.Maintenance.Drills == nil || c.Maintenance.Scrubber == nil || c.Maintenance.PublicDHT == nil || c.Maintenance.FactoryReset == nil {
 		return errors.New("web: incomplete config")
@@ -325,14 +369,15 @@ func (c *Config) validate() error {
 	return nil
 }
 
-// Server serves the pages. It is safe for concurrent use.
+// Server serves the web UI. It is safe for concurrent use.
 type Server struct {
 	cfg           Config
 	renderer      *page.Renderer
 	mux           *http.ServeMux
-	routePatterns []string // of all routes
+	routePatterns []string // the patterns of all routes
 	joinTracker   *joinTracker
-	qrDecodeSlot  chan struct{}
+	// qrDecodeSlot is a semaphore that lets one photo of a QR code be decoded at a time.
+	qrDecodeSlot chan struct{}
 
 	filePages     *filesui.Pages
 	photoPages    *photosui.Pages
@@ -340,8 +385,8 @@ type Server struct {
 	sitePages     *sitesui.Pages  // may be nil
 	evictionPages *evictionui.Pages
 	connectPages  *connectui.Pages
-	splitPages    *splitui.Pages    // nil without Partings
-	handoverPages *handoverui.Pages // nil without a Torch
+	splitPages    *splitui.Pages    // nil if circle splits are disabled
+	handoverPages *handoverui.Pages // nil if handovers are disabled
 	shortLinks    *shortLinkStore
 	failedLogins  *failedLoginTracker
 
@@ -352,7 +397,7 @@ type Server struct {
 
 var _ http.Handler = (*Server)(nil)
 
-// New returns a Server. Joining another circle goes on only while Run does.
+// New returns a Server. An attempt to join a circle makes progress only while Run is running.
 func New(cfg Config) (*Server, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
@@ -369,7 +414,7 @@ func New(cfg Config) (*Server, error) {
 		AppPasswords: cfg.Circle, Accounts: cfg.Circle, LoginFlows: cfg.Sessions, Status: cfg.Status,
 		PublicDomain: s.workingPublicDomain, LANBaseURL: func(q *page.Request) string { return (&request{s, q}).localBaseURL() },
 	}
-	s.recentFiles, s.recentPhotos = recent.NewFilesCache(cfg.MonotonicNow), recent.NewCache[photosui.PhotoSummary](cfg.MonotonicNow, 0, 4) // the library knows when it has to read
+	s.recentFiles, s.recentPhotos = recent.NewFilesCache(cfg.MonotonicNow), recent.NewCache[photosui.PhotoSummary](cfg.MonotonicNow, 0, 4) // no caching period: the photo library knows when it has to reload
 	var err error
 	s.renderer, err = page.New(page.Config{
 		BoxID: cfg.Box, Circle: cfg.Circle, HostNames: cfg.HostNames, LookupSession: s.sessionFromCookie, PublicDomain: s.publicDomain, Logger: cfg.Logger, Now: cfg.Now, MonotonicNow: cfg.MonotonicNow, Languages: i18n.Languages(),
@@ -386,7 +431,7 @@ func allTemplates() []fs.FS {
 	return []fs.FS{templates, filesui.Templates, photosui.Templates, albumsui.Templates, sitesui.Templates, calendarui.Templates, connectui.Templates, recoveryui.Templates, handoverui.Templates, evictionui.Templates, splitui.Templates, mergeui.Templates, maintenanceui.Templates, quotaui.Templates, giftui.Templates, linksui.Templates, guestui.Templates, siteloginui.Templates, importui.Templates, domainui.Templates, alertui.Templates, wifiui.Templates}
 }
 
-// Run works off what takes longer than a request, until ctx ends; it returns nil.
+// Run runs the jobs that outlast a request, until ctx is done. It always returns nil.
 func (s *Server) Run(ctx context.Context) error {
 	defer s.filePages.Close()
 	var background sync.WaitGroup
@@ -408,7 +453,7 @@ func (s *Server) registerRoutes() {
 	s.routePublic("GET /manifest.webmanifest", func(q *request) error { return q.ServeWebAppManifest() })
 	s.mux.Handle("GET /static/{hash}/{name}", http.HandlerFunc(s.renderer.ServeStatic))
 
-	// A fresh box, a gift, and a forgotten password.
+	// Routes for an unclaimed box, a gift, and a forgotten password.
 	s.routePublic("GET /live/start", (*request).handleLiveSetup)
 	s.routePublic("GET /receive", (*request).handleReceiveGiftPage)
 	s.routePublic("POST /receive", (*request).handleReceiveGift)
@@ -524,7 +569,7 @@ func (s *Server) registerRoutes() {
 	s.routePublic("/", (*request).renderNotFound)
 }
 
-// mountAuthenticated serves the pages of another package to people who are logged in.
+// mountAuthenticated registers the routes of another package. They all require a login.
 func (s *Server) mountAuthenticated(routes map[string]page.Handler) {
 	for pattern, fn := range routes {
 		s.routeAuthenticatedPage(pattern, fn)
@@ -537,7 +582,8 @@ func (s *Server) participatesInDrills() bool {
 	return err == nil && !settings.NoDrills
 }
 
-// wifiHandler serves a page about the radio, where there is one to look after.
+// wifiHandler wraps a handler of the Wi-Fi pages. The result responds with 404 if the box does not
+// manage a Wi-Fi adapter.
 func wifiHandler(fn func(*wifiui.Pages, *page.Request) error) pageHandler {
 	return func(q *request) error {
 		if q.cfg.Wifi == nil {

@@ -17,7 +17,7 @@ import (
 	"redhen/provision/ticket"
 )
 
-// assertContains reports what a page lacks of what it should say.
+// assertContains reports an error for each of wants that the page does not contain.
 func assertContains(t *testing.T, body string, wants ...string) {
 	t.Helper()
 	for _, want := range wants {
@@ -55,7 +55,7 @@ func TestClaim_CreatesCircle(t *testing.T) {
 func TestClaim_RemoteClientNeedsCode(t *testing.T) {
 	w := newTestEnv(t)
 	b := w.newBrowser()
-	body, _ := b.get("/claim") // httptest's address is not of this network
+	body, _ := b.get("/claim") // httptest's client address is outside the local network
 	assertContains(t, body, "Code of the box")
 	r := httptest.NewRequest("POST", "/claim", strings.NewReader("circle=C&house=H&person=Eve&code=guess&password=three+brown+hens"))
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
@@ -66,8 +66,8 @@ func TestClaim_RemoteClientNeedsCode(t *testing.T) {
 	}
 }
 
-// TestSetupPages_ShowPrivacyNotice: whoever begins a circle or joins one reads, before that, who could read
-// what is stored there.
+// TestSetupPages_ShowPrivacyNotice checks that the pages for creating and joining a circle say
+// beforehand who could read the stored data.
 func TestSetupPages_ShowPrivacyNotice(t *testing.T) {
 	b := newTestEnv(t).newBrowser()
 	for _, path := range []string{"/claim", "/p"} {
@@ -101,8 +101,9 @@ func TestLogin_AuthenticatesThrottlesAndLogsOut(t *testing.T) {
 	}
 }
 
-// The browser is told how long it may keep a session, and not until when: a box without
-// the time, whose clock is years behind, could not be logged in at.
+// TestSessionCookie_Attributes checks the attributes of the session cookie. It must use Max-Age
+// rather than Expires. Otherwise nobody could log in at a box whose clock is not set and is years
+// behind.
 func TestSessionCookie_Attributes(t *testing.T) {
 	w := newTestEnv(t)
 	w.createCircle()
@@ -157,7 +158,7 @@ func TestLiveHome_StreamsServerSentEvents(t *testing.T) {
 	r := httptest.NewRequest("GET", "/live/home", nil).WithContext(ctx)
 	r.Host = b.host
 	r.AddCookie(&http.Cookie{Name: sessionCookieName, Value: b.cookies[sessionCookieName]})
-	w.server.ServeHTTP(recorder, r) // ends when the browser leaves, after the first piece
+	w.server.ServeHTTP(recorder, r) // returns when the client disconnects after the first event
 	if got := recorder.Header().Get("Content-Type"); got != "text/event-stream" {
 		t.Errorf("type %q", got)
 	}
@@ -173,7 +174,8 @@ func TestLiveHome_StreamsServerSentEvents(t *testing.T) {
 	}
 }
 
-// disconnectingRecorder is a browser that leaves when it has something to show.
+// disconnectingRecorder is a response recorder that simulates a client that disconnects at the
+// first flush.
 type disconnectingRecorder struct {
 	*httptest.ResponseRecorder
 	disconnect func()
@@ -228,8 +230,8 @@ func TestJoin_ShowsProgressAndRefusal(t *testing.T) {
 	}
 }
 
-// What the circle has already is told in words, beside the field, and what was ticked
-// stays ticked.
+// TestJoin_ExplainsNameConflicts checks that a conflict with a name in the circle is explained next
+// to its field, and that checked boxes stay checked.
 func TestJoin_ExplainsNameConflicts(t *testing.T) {
 	w := newTestEnv(t)
 	guide := pair.CircleInfo{Houses: []pair.House{{Name: "Mill Lane"}, {Name: "Oak Street"}}, Account: &pair.ExistingAccount{}}
@@ -254,7 +256,7 @@ func TestJoin_ExplainsNameConflicts(t *testing.T) {
 	}
 }
 
-// waitForJoinEnd waits until the try has ended.
+// waitForJoinEnd blocks until the attempt to join has ended.
 func (w *testEnv) waitForJoinEnd() {
 	for {
 		w.server.joinTracker.mu.Lock()
@@ -296,7 +298,7 @@ func TestJoin_CanBeCancelled(t *testing.T) {
 		}
 		select {
 		case <-change:
-		case <-time.After(50 * time.Millisecond): // the stop came before the start: stop again
+		case <-time.After(50 * time.Millisecond): // the cancellation came before the start, so cancel again
 		}
 	}
 	body, _ := b.get("/p")
@@ -318,15 +320,16 @@ func TestJoin_ReadsTicketFromPhoto(t *testing.T) {
 	assertContains(t, body, tk.Text())
 	body, _ = b.upload("/p/photo", "photo", "cat.png", "no picture at all")
 	assertContains(t, body, "That is not a picture.")
-	other, _ := qr.Encode("http://evil.example/") // any text can be drawn
+	other, _ := qr.Encode("http://evil.example/") // never fails: any text can be encoded
 	body, _ = b.upload("/p/photo", "photo", "other.png", string(other.PNG(6)))
 	assertContains(t, body, "That is not an invite.")
 	body, _ = b.upload("/p/photo", "photo")
 	assertContains(t, body, "Please choose a picture first.")
 }
 
-// TestFirstPage_FitsSizeBudget: the first page and all it needs are at most 45 kB on the line, at a fresh box
-// and at home. BenchmarkHome counts the time.
+// TestFirstPage_FitsSizeBudget checks that the first page and everything that it loads take at most
+// 45 kB to transfer, both for an unclaimed box and for the home page. BenchmarkHome measures the
+// time.
 func TestFirstPage_FitsSizeBudget(t *testing.T) {
 	unclaimed, home := newTestEnv(t), newTestEnv(t)
 	home.createCircle()
@@ -343,8 +346,8 @@ func TestFirstPage_FitsSizeBudget(t *testing.T) {
 	}
 }
 
-// referencedAssetBytes returns the bytes of what a page or script names, and of what that imports. Only a
-// home screen asks for pictures.
+// referencedAssetBytes returns the transfer size of the assets that a page or script refers to,
+// including their imports. It skips PNG images, which are only requested for a phone's home screen.
 func (b *testBrowser) referencedAssetBytes(text string, seen map[string]bool) (n int) {
 	for _, a := range b.env.server.renderer.AssetURLs() {
 		imported := strings.Contains(text, `from "./`+a[strings.LastIndex(a, "/")+1:])
@@ -357,8 +360,8 @@ func (b *testBrowser) referencedAssetBytes(text string, seen map[string]bool) (n
 	return n
 }
 
-// TestPages_HaveOneARIAStatusRegion: on each page one line alone, and none of what changes by itself
-// beside it, is read out when it changes.
+// TestPages_HaveOneARIAStatusRegion checks that each page has exactly one region that screen
+// readers announce when it changes. Other live content must stay silent.
 func TestPages_HaveOneARIAStatusRegion(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
@@ -370,8 +373,8 @@ func TestPages_HaveOneARIAStatusRegion(t *testing.T) {
 	}
 }
 
-// TestJoin_PhotoUploadKeepsFormValues: what was filled in beside the picture of a code stays, as does
-// the password, of which the page has a word alone.
+// TestJoin_PhotoUploadKeepsFormValues checks that uploading the photo of a QR code preserves the
+// other form values. That includes the password, for which the page has only a token.
 func TestJoin_PhotoUploadKeepsFormValues(t *testing.T) {
 	w := newTestEnv(t)
 	tk := newTestTicket(t, w)
@@ -390,8 +393,9 @@ func TestJoin_PhotoUploadKeepsFormValues(t *testing.T) {
 	}
 }
 
-// TestJoinPage_ShowsInviterAndPreview: the page begins with the words of the line, and the friend's
-// box, asked by the ticket, says where it leads, or that it is over.
+// TestJoinPage_ShowsInviterAndPreview checks that the join page begins with the inviter's details
+// from the link. The inviting box, when asked with the ticket, reports its circle or that the
+// ticket has expired.
 func TestJoinPage_ShowsInviterAndPreview(t *testing.T) {
 	w := newTestEnv(t)
 	link := newTestTicket(t, w).LinkWithSender(ticket.Sender{Person: "Ada Brown", Circle: "Riverside", House: "Mill Lane"})
@@ -416,8 +420,8 @@ func TestJoinPage_ShowsInviterAndPreview(t *testing.T) {
 	}
 }
 
-// TestJoin_RefillsFormAfterRefusal: the page of whoever asked to join has all of it, the
-// password as a word that stands for it; that of anybody else has no such word.
+// TestJoin_RefillsFormAfterRefusal checks that after a refusal the form is refilled for the user
+// who asked to join, with a token in place of the password. Other clients get no such token.
 func TestJoin_RefillsFormAfterRefusal(t *testing.T) {
 	w := newTestEnv(t)
 	w.joinFunc = func(context.Context, func(pair.JoinProgress)) error {

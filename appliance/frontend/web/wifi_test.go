@@ -11,7 +11,7 @@ import (
 	"redhen/provision/seed"
 )
 
-// fakeWifi is a radio of the test.
+// fakeWifi is a fake Wi-Fi adapter.
 type fakeWifi struct {
 	state          wifi.State
 	knownNetworks  []string
@@ -54,7 +54,7 @@ func newEnvWithWifi(t *testing.T) (*testEnv, *fakeWifi) {
 	return w, a
 }
 
-// allowAllClaimGuard may claim.
+// allowAllClaimGuard is a ClaimGuard that lets any client claim the box.
 type allowAllClaimGuard struct{}
 
 func (allowAllClaimGuard) NeedsCode(netip.Addr) bool      { return false }
@@ -88,7 +88,8 @@ func TestWifi_ConfiguresUnclaimedBox(t *testing.T) {
 	}
 }
 
-// TestWifi_ValidatesCountry: it is kept as it is when no country was typed.
+// TestWifi_ValidatesCountry checks that the Wi-Fi country is stored, and stays unchanged if the
+// typed value is not a country code.
 func TestWifi_ValidatesCountry(t *testing.T) {
 	w, a := newEnvWithWifi(t)
 	w.server.cfg.ClaimGuard = allowAllClaimGuard{}
@@ -108,7 +109,8 @@ func TestWifi_ValidatesCountry(t *testing.T) {
 	}
 }
 
-// A fresh box that asks for its code asks for it here, too, but not on its own network.
+// TestWifi_RequiresSetupCode checks that an unclaimed box that needs its setup code also needs it
+// for Wi-Fi changes, except on its own setup hotspot.
 func TestWifi_RequiresSetupCode(t *testing.T) {
 	w, a := newEnvWithWifi(t)
 	w.server.cfg.ClaimGuard = NewClaimPolicy("hen-and-egg", 0, nil)
@@ -128,7 +130,8 @@ func TestWifi_RequiresSetupCode(t *testing.T) {
 	}
 }
 
-// At a box that belongs to somebody, its keeper changes the Wi-Fi, or who is at it.
+// TestWifi_ClaimedBoxRequiresKeeperOrHotspot checks that the Wi-Fi of a claimed box can be changed
+// only by its keeper, or by a client on its setup hotspot.
 func TestWifi_ClaimedBoxRequiresKeeperOrHotspot(t *testing.T) {
 	w, a := newEnvWithWifi(t)
 	w.createCircle()

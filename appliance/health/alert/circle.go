@@ -8,25 +8,28 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// CircleInfo is what an Alarm has to know of its circle.
+// CircleInfo is what a [Notifier] needs to know about its circle.
 type CircleInfo struct {
-	Name, House string // the house is that of this box
+	Name, House string // the names of the circle and of this box's house
 	Users       []User
-	// OutdatedBoxes are the boxes of the first release, which tell nobody.
+	// OutdatedBoxes lists the boxes that run the first release, which sends no notifications.
 	OutdatedBoxes []ident.BoxID
-	// RosterRevision counts those of the roster; LastExclusionRevision is the last by which a box was called stolen or has parted.
+	// RosterRevision is the number of changes in the roster, the signed list of the circle's boxes.
+	// LastExclusionRevision is the number of the last change by which a box was reported stolen or
+	// left in a circle split.
 	RosterRevision, LastExclusionRevision uint64
 }
 
-// User is somebody of the circle.
+// User is a user of the circle.
 type User struct {
 	ID    ident.AccountID
 	Login string
-	// IsKeeper: of any box. Here: of this one. Apps: they have connected one.
+	// IsKeeper is true for the keeper of any box, and IsLocalKeeper for the keeper of this box.
+	// HasApps is true if the user has connected an app.
 	IsKeeper, IsLocalKeeper, HasApps bool
 }
 
-// ReadCircleInfo returns the circle as a box knows it.
+// ReadCircleInfo extracts the [CircleInfo] for box from the circle state.
 func ReadCircleInfo(v circlestate.View, box ident.BoxID) CircleInfo {
 	r := v.Roster()
 	if r == nil {

@@ -11,7 +11,8 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// composeMessage puts news into the sentences of the pages.
+// composeMessage builds the email for a notification from the same sentences that the web pages
+// use.
 func (a *Notifier) composeMessage(t localizedStatus, p recipient, n notification) mail.Message {
 	w, id := t.translator, sha256.New()
 	subject := w.Translate("alarm.over")
@@ -21,7 +22,7 @@ func (a *Notifier) composeMessage(t localizedStatus, p recipient, n notification
 		if i == 0 {
 			subject = al.Description
 		}
-		fmt.Fprint(id, al.Key, a.cfg.Now().Unix()/int64(a.delays.severeDelay.Seconds()+1)) // a new leader that says it again, says the same
+		fmt.Fprint(id, al.Key, a.cfg.Now().Unix()/int64(a.delays.severeDelay.Seconds()+1)) // a new leader that repeats the alert uses the same ID
 		parts = append(parts, al.Description,
 			w.Translate("home.fault.lost")+"\n"+al.DataLoss, w.Translate("home.fault.heals")+"\n"+al.SelfHealing,
 			w.Translate("home.fault.do")+"\n"+al.Action, w.Translate("home.fault.help")+"\n"+al.Help)
@@ -41,11 +42,13 @@ func (a *Notifier) composeMessage(t localizedStatus, p recipient, n notification
 	})
 }
 
+// describeSentAlert returns the line that recalls when an alert was sent and what it said.
 func (a *Notifier) describeSentAlert(w *i18n.Translator, m sentAlert) string {
 	return w.Translate("alarm.was", "date", w.FormatDate(time.UnixMilli(m.SentAt).In(a.cfg.Now().Location())), "what", m.Description)
 }
 
-// addSenderAndFooter adds who writes, and where the pages are. That address is the same for everybody, and logs nobody in.
+// addSenderAndFooter adds the sender, a footer and the address of the web pages to a message. That
+// address is the same for all users and does not log anyone in.
 func (a *Notifier) addSenderAndFooter(w *i18n.Translator, circle, house string, msg mail.Message) mail.Message {
 	location := w.Translate("alarm.where.home")
 	if publicURL := a.cfg.PublicURL(); publicURL != "" {

@@ -1,9 +1,13 @@
-// Package alert calls people who do not look at the pages: once when something grave has lasted an hour or a
-// house was away for a day, and once when it is over; by mail, and in their apps.
+// Package alert notifies users who do not look at the web pages, by email and in their apps. It
+// sends one notification when a severe fault has lasted an hour or a house has been offline for a
+// day, and another when the fault is resolved.
 //
-// Every box watches. The one that leads the circle's records tells everybody, and notes in the vault what it told, so that
-// the next leader goes on. Each box tells its own keeper what only it can know, and everything while there has been no
-// leader for an hour; it notes that in a file, and hands it on to the circle when there is a leader again.
+// Every box monitors the alerts. The box that is the Raft leader of the circle state notifies all
+// users. It records what it has sent in the vault, so that the next leader can continue from there.
+//
+// Each box also notifies its own keeper of faults that only this box can know about, and of all
+// faults once there has been no leader for an hour. It records these notifications in a local file
+// and hands them over to the circle when there is a leader again.
 package alert
 
 import (
@@ -20,7 +24,7 @@ import (
 	"redhen/provision/ident"
 )
 
-// SecretStore keeps small secrets at every house.
+// SecretStore stores small secrets and replicates them to every house.
 type SecretStore interface {
 	Get(name string) ([]byte, error)
 	Put(ctx context.Context, name string, value []byte) error
@@ -29,55 +33,61 @@ type SecretStore interface {
 
 var _ SecretStore = (*vault.Vault)(nil)
 
-// StatusSnapshot is what a box has seen at one moment.
+// StatusSnapshot is the status that a box observed at one moment.
 type StatusSnapshot interface {
 	ReportAndAlerts(*i18n.Translator) (status.Report, []status.Alert)
 }
 
 var _ StatusSnapshot = status.Observation{}
 
-// SendFunc hands a letter to a server, as mail.Send does.
+// SendFunc submits a message to a mail server. [mail.Send] is the default implementation.
 type SendFunc func(context.Context, mail.Server, mail.Message) error
 
-// Config is what an Alarm stands on. All but the last group is needed.
+// Config holds the dependencies of a [Notifier]. Send and the fields after it are optional. All
+// other fields are required.
 type Config struct {
 	Box        ident.BoxID
 	LoadCircle func() (CircleInfo, error)
 	Vault      SecretStore
-	// Observe is what the box sees now, or saw less than fresh ago.
+	// Observe returns the box's current status, or a cached observation that is younger than
+	// maxAge.
 	Observe func(ctx context.Context, maxAge time.Duration) (StatusSnapshot, error)
-	// Leader is the box that leads the circle's records, empty while there is none.
+	// Leader returns the box that is the Raft leader of the circle state, or "" if there is no
+	// leader.
 	Leader func(context.Context) ident.BoxID
-	// UserLanguage is the language that a person chose, nil when they chose none.
+	// UserLanguage returns the language that a user has chosen, or nil if the user has not chosen
+	// one.
 	UserLanguage func(context.Context, ident.AccountID) *i18n.Translator
-	// PublicURL is where the pages are from everywhere, "https://NAME"; empty: nowhere.
+	// PublicURL returns the URL at which the web pages are reachable from anywhere, such as
+	// "https://NAME". It returns "" if there is no such URL.
 	PublicURL func() string
-	// StateFile keeps what this box has told its own keeper.
+	// StateFile is the path of the file that records what this box has sent to its own keeper.
 	StateFile string
 
-	Send       SendFunc         // nil: mail.Send
-	HourLength time.Duration    // all waits are parts or multiples of it; 0: an hour
-	Now        func() time.Time // for dates; nil: time.Now
-	Logger     *slog.Logger     // nil: none
+	Send       SendFunc         // nil means mail.Send
+	HourLength time.Duration    // all delays are fractions or multiples of this; 0 means one hour
+	Now        func() time.Time // the clock for dates; nil means time.Now
+	Logger     *slog.Logger     // nil discards the log
 }
 
-// Notifier calls people while Run does. It is safe for concurrent use.
+// Notifier sends alert notifications to users while [Notifier.Run] is running. It is safe for
+// concurrent use.
 type Notifier struct {
 	cfg    Config
 	delays alertDelays
 
-	// Of Run alone.
+	// Only the Run goroutine uses these fields.
 	tracker         alertTracker
-	leaderlessSince time.Time                              // since when there is no leader; zero: there is one
-	unsavedRecords  map[ident.AccountID]notificationRecord // sent, and not noted in the vault yet
+	leaderlessSince time.Time                              // zero while there is a leader
+	unsavedRecords  map[ident.AccountID]notificationRecord // sent, but not yet recorded in the vault
 	sendFailures    map[ident.AccountID]sendFailure
 
-	mu            sync.Mutex // guards what follows
+	mu            sync.Mutex // guards the fields below
 	localRecord   localKeeperRecord
 	testMailTimes map[ident.AccountID][]time.Time
 }
 
-// New returns an Alarm.
+// New returns a Notifier. It loads the record of earlier notifications from cfg.StateFile.
 func New(cfg Config) *Notifier {
 	if cfg.Send == nil {
 		cfg.Send = mail.Send
@@ -92,7 +102,7 @@ func New(cfg Config) *Notifier {
 	}
 }
 
-// Run watches until ctx ends, and returns nil.
+// Run checks for alerts periodically until ctx is done. It always returns nil.
 func (a *Notifier) Run(ctx context.Context) error {
 	tick := time.NewTicker(a.delays.pollInterval)
 	defer tick.Stop()

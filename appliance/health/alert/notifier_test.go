@@ -21,18 +21,19 @@ import (
 	"redhen/provision/ident"
 )
 
-// testEnv is the boxes a and b, whose keepers have their names, with one vault and one mail server, and c without a box.
+// testEnv simulates the boxes a and b, which share one vault and one mail server. Their keepers are
+// also called a and b. A third user, c, keeps no box.
 type testEnv struct {
 	t         *testing.T
 	startedAt time.Time
 	notifiers map[ident.BoxID]*Notifier
 
-	mu                sync.Mutex // guards what follows
+	mu                sync.Mutex // guards the fields below
 	vaultValues       map[string][]byte
-	vaultReadOnly     bool // the vault takes nothing
+	vaultReadOnly     bool // the vault rejects all writes
 	leader            ident.BoxID
 	outdatedBoxes     []ident.BoxID
-	exclusionRevision uint64 // the last change of the roster
+	exclusionRevision uint64 // the latest roster revision, which excluded a box
 	alertsByBox       map[ident.BoxID][]status.Alert
 	sentMail          []string
 }
@@ -88,14 +89,15 @@ func (w *testEnv) withLock(change func()) {
 	change()
 }
 
-// runForHours has things be so for some hours, from between two looks on.
+// runForHours sets the leader and the alerts that each box observes, starting between two polls,
+// and lets the given number of hours pass.
 func (w *testEnv) runForHours(hours time.Duration, leader ident.BoxID, alertsAtA, alertsAtB []status.Alert) {
 	time.Sleep(time.Second)
 	w.withLock(func() { w.leader, w.alertsByBox["a"], w.alertsByBox["b"] = leader, alertsAtA, alertsAtB })
 	time.Sleep(hours*time.Hour - time.Second)
 }
 
-// assertSent wants these letters since it was asked last.
+// assertSent checks that exactly the messages in want were sent since the previous call.
 func (w *testEnv) assertSent(want ...string) {
 	w.t.Helper()
 	synctest.Wait()

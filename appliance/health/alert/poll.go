@@ -14,16 +14,16 @@ import (
 	"redhen/provision/ident"
 )
 
-// recipient is somebody who can be told: by mail, or in an app.
+// recipient is a user who can be notified, by email or in an app.
 type recipient struct {
 	User
 	contact UserContact
 }
 
-// sendFailure is since when letters to somebody are not taken, and when that was tried last.
+// sendFailure records when sending mail to a user first failed and when it was last attempted.
 type sendFailure struct{ firstFailedAt, lastAttemptAt time.Time }
 
-// poll tells whoever must be told now.
+// poll observes the current alerts and sends all notifications that are due.
 func (a *Notifier) poll(ctx context.Context) error {
 	circle, err := a.cfg.LoadCircle()
 	if err != nil {
@@ -52,7 +52,7 @@ func (a *Notifier) poll(ctx context.Context) error {
 	}
 	sendsForCircle := a.isCircleSender(leader, circle, r.statusIn(i18n.English()).report)
 	if leader != "" && !sendsForCircle {
-		clear(a.unsavedRecords) // another one goes on from what is noted
+		clear(a.unsavedRecords) // another box continues from what the vault records
 	}
 	for _, p := range recipients {
 		if p.IsLocalKeeper {
@@ -65,6 +65,7 @@ func (a *Notifier) poll(ctx context.Context) error {
 	return err
 }
 
+// listRecipients returns the users who have an email address or a connected app.
 func (a *Notifier) listRecipients(c CircleInfo) (list []recipient, err error) {
 	for _, p := range c.Users {
 		address, err := a.Contact(p.ID)
@@ -78,7 +79,9 @@ func (a *Notifier) listRecipients(c CircleInfo) (list []recipient, err error) {
 	return list, nil
 }
 
-// isCircleSender reports whether this box tells for the circle. For an old leader, the first of the other boxes in reach does.
+// isCircleSender reports whether this box sends the notifications for the whole circle. Normally
+// the leader does. If the leader is outdated, the reachable up-to-date box with the lowest ID does
+// so instead.
 func (a *Notifier) isCircleSender(leader ident.BoxID, c CircleInfo, r status.Report) bool {
 	if !slices.Contains(c.OutdatedBoxes, leader) || leader == a.cfg.Box {
 		return leader == a.cfg.Box
@@ -89,14 +92,14 @@ func (a *Notifier) isCircleSender(leader ident.BoxID, c CircleInfo, r status.Rep
 	return !slices.ContainsFunc(r.Houses, func(h status.House) bool { return slices.ContainsFunc(h.Boxes, hasPrecedence) })
 }
 
-// pollRound is one look.
+// pollRound holds the state of one call to poll. It caches the status in each language.
 type pollRound struct {
 	*Notifier
 	snapshot   StatusSnapshot
 	byLanguage map[*i18n.Translator]localizedStatus
 }
 
-// localizedStatus is what was seen, in one language.
+// localizedStatus is the observed status, rendered in one language.
 type localizedStatus struct {
 	translator *i18n.Translator
 	report     status.Report
@@ -113,7 +116,8 @@ func (r *pollRound) statusIn(translator *i18n.Translator) localizedStatus {
 	return t
 }
 
-// notifyForCircle tells a person of what the whole circle knows.
+// notifyForCircle notifies a user of the alerts that the whole circle knows about, and records them
+// in the vault.
 func (r *pollRound) notifyForCircle(ctx context.Context, p recipient) error {
 	var stored notificationRecord
 	if err := r.loadFromVault(recordVaultKey(p.ID), &stored); err != nil {
@@ -134,7 +138,8 @@ func (r *pollRound) notifyForCircle(ctx context.Context, p recipient) error {
 	return err
 }
 
-// notifyLocalKeeper tells this box's keeper what nobody else can.
+// notifyLocalKeeper notifies this box's keeper of the alerts that no other box can send. These are
+// the local-only alerts, and all alerts once there has been no leader for an hour.
 func (r *pollRound) notifyLocalKeeper(ctx context.Context, p recipient) error {
 	var shared notificationRecord
 	if err := r.loadFromVault(recordVaultKey(p.ID), &shared); err != nil {
@@ -154,7 +159,9 @@ func (r *pollRound) notifyLocalKeeper(ctx context.Context, p recipient) error {
 	return err
 }
 
-// transferToCircle gives the circle what was told here while it had no leader, and returns what is left to end here.
+// transferToCircle moves the circle-wide alerts that this box sent while there was no leader into
+// the shared record in the vault. It returns the alerts whose resolution this box must still
+// report.
 func (r *pollRound) transferToCircle(ctx context.Context, user ident.AccountID, local, shared notificationRecord) notificationRecord {
 	circleWide := slices.DeleteFunc(slices.Clone(local.OpenAlerts), func(m sentAlert) bool { return m.LocalOnly })
 	if len(circleWide) == 0 || r.saveToVault(ctx, recordVaultKey(user), shared.withAlerts(circleWide)) != nil {
@@ -164,7 +171,8 @@ func (r *pollRound) transferToCircle(ctx context.Context, user ident.AccountID, 
 	return local
 }
 
-// notifyUser sends what is news to a person, and returns what they have been told then.
+// notifyUser sends a user the alerts that are new or resolved, and returns the updated record of
+// what the user has been sent.
 func (r *pollRound) notifyUser(ctx context.Context, p recipient, before, sentElsewhere notificationRecord, concerns func(status.Alert) bool) (notificationRecord, error) {
 	next := func(t localizedStatus) (notification, notificationRecord) {
 		relevant := slices.DeleteFunc(slices.Clone(t.alerts), func(al status.Alert) bool { return !concerns(al) })
@@ -180,11 +188,11 @@ func (r *pollRound) notifyUser(ctx context.Context, p recipient, before, sentEls
 		return before, err
 	}
 	if p.contact.Mail == "" || mailCfg.Host == "" {
-		return updated, nil // it is in their apps
+		return updated, nil // the user sees the alerts in an app
 	}
 	f, failing := r.sendFailures[p.ID]
 	if failing && time.Since(f.lastAttemptAt) < r.delays.quietPeriod {
-		return before, nil // a server that is asked too often shuts the account
+		return before, nil // a server may lock an account that retries too often
 	}
 	if err = r.cfg.Send(ctx, mailCfg.Server, r.composeMessage(t, p, n)); err == nil {
 		delete(r.sendFailures, p.ID)

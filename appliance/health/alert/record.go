@@ -17,24 +17,25 @@ import (
 	"redhen/provision/ident"
 )
 
-// Bounds of what is noted.
+// These constants limit the size of the records and how long a resolved alert is shown.
 const (
 	maxAlertsPerUser       = 40
-	maxDescriptionLength   = 250     // letters
-	maxStateFileBytes      = 1 << 20 // bytes
+	maxDescriptionLength   = 250     // in characters
+	maxStateFileBytes      = 1 << 20 // in bytes
 	resolvedNoticeDuration = 3 * 24 * time.Hour
 )
 
-// notificationRecord is what one person has been told, and not heard the end of.
+// notificationRecord lists the alerts that one user has been sent and whose resolution has not been
+// reported yet.
 type notificationRecord struct {
 	OpenAlerts []sentAlert `json:"matters,omitempty"`
-	// LastResolved is what ended last, for their apps.
+	// LastResolved is the alert that was resolved most recently. The user's apps display it.
 	LastResolved *sentAlert `json:"over,omitempty"`
-	// MailFailure is why no mail has reached them for an hour.
+	// MailFailure is the reason why mail to the user has been failing for an hour.
 	MailFailure mail.FailureReason `json:"trouble,omitempty"`
 }
 
-// sentAlert is an alarm that was told. Times are Unix milliseconds.
+// sentAlert is an alert that was sent to a user. Times are in Unix milliseconds.
 type sentAlert struct {
 	Key         string `json:"key"`
 	Family      string `json:"family"`
@@ -52,7 +53,8 @@ func (t notificationRecord) hasFamily(family string) bool {
 	return slices.ContainsFunc(t.OpenAlerts, func(m sentAlert) bool { return m.Family == family })
 }
 
-// withAlerts adds those that it lacks.
+// withAlerts returns a copy of t that also contains those alerts in more that t lacks. It truncates
+// long descriptions.
 func (t notificationRecord) withAlerts(more []sentAlert) notificationRecord {
 	t.OpenAlerts = slices.Clone(t.OpenAlerts)
 	for _, m := range more {
@@ -66,13 +68,15 @@ func (t notificationRecord) withAlerts(more []sentAlert) notificationRecord {
 	return t
 }
 
-// localKeeperRecord is what this box has told its keeper by itself.
+// localKeeperRecord records the alerts that this box has sent to its own keeper independently of
+// the circle.
 type localKeeperRecord struct {
 	Keeper ident.AccountID `json:"keeper"`
 	notificationRecord
 }
 
-// readLocalRecord begins with nothing where the file cannot be read: at worst, something is told twice.
+// readLocalRecord reads the local record from file. It returns an empty record if the file cannot
+// be read. At worst, an alert is then sent twice.
 func readLocalRecord(file string) (n localKeeperRecord) {
 	if b, err := atomicfile.ReadWithBackup(file, maxStateFileBytes); err != nil || json.Unmarshal(b, &n) != nil {
 		return localKeeperRecord{}
@@ -89,7 +93,8 @@ func (a *Notifier) localRecordFor(user ident.AccountID) notificationRecord {
 	return a.localRecord.notificationRecord
 }
 
-// saveLocalRecord remembers it also where the disk takes nothing, which may be the matter.
+// saveLocalRecord stores t as the local record. It updates the copy in memory even if the write
+// fails, because a failing disk may be the subject of the alert.
 func (a *Notifier) saveLocalRecord(user ident.AccountID, t notificationRecord) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -103,7 +108,8 @@ func (a *Notifier) saveLocalRecord(user ident.AccountID, t notificationRecord) e
 
 func recordVaultKey(user ident.AccountID) string { return vault.AccountValueName(user, "told") }
 
-// loadFromVault reads a value of the vault; it leaves v as it is when there is none.
+// loadFromVault decodes a JSON value from the vault into v. It leaves v unchanged if the value does
+// not exist.
 func (a *Notifier) loadFromVault(name string, v any) error {
 	b, err := a.cfg.Vault.Get(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -126,10 +132,11 @@ func (a *Notifier) saveToVault(ctx context.Context, name string, v any) error {
 	return a.cfg.Vault.Put(ctx, name, b)
 }
 
-// ResolvedNotices are for a person's apps, beside the faults that are there: that something is over.
+// ResolvedNotices returns the notices that tell a user's apps about recently resolved alerts. The
+// apps show them in addition to the current faults.
 func (a *Notifier) ResolvedNotices(user ident.AccountID, translator *i18n.Translator) (list []status.Notification) {
 	var shared notificationRecord
-	_ = a.loadFromVault(recordVaultKey(user), &shared) // then there is nothing to add
+	_ = a.loadFromVault(recordVaultKey(user), &shared) // on error, there is nothing to add
 	now := a.cfg.Now()
 	for _, t := range []notificationRecord{shared, a.localRecordFor(user)} {
 		if m := t.LastResolved; m != nil && !t.hasFamily(m.Family) && now.Sub(time.UnixMilli(m.ResolvedAt)).Abs() < resolvedNoticeDuration {

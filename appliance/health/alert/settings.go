@@ -16,62 +16,66 @@ import (
 	"redhen/provision/ident"
 )
 
-// ErrTooManyTestMails says that somebody has had many letters sent for trial within the hour.
+// ErrTooManyTestMails means that a user has requested too many test emails within the last hour.
 var ErrTooManyTestMails = errors.New("alarm: too many trials")
 
-// ErrNoMailServer says that the circle has no mail server.
+// ErrNoMailServer means that the circle has no mail server configured.
 var ErrNoMailServer = errors.New("alarm: no mail server")
 
 const (
 	mailSettingsVaultKey = "mail/server"
-	maxTestMailsPerHour  = 12 // for a person, an hour and a box
+	maxTestMailsPerHour  = 12 // per user, hour and box
 )
 
-// MailSettings is how the circle sends mail; without a Host, it sends none.
+// MailSettings is the circle's configuration for sending mail. If Host is empty, the circle sends
+// no mail.
 type MailSettings struct {
 	mail.Server
 	ConfiguredBy ident.AccountID `json:"by"`
-	// RosterRevision is how many changes the roster had when it was set.
+	// RosterRevision is the number of changes that the roster had when these settings were saved.
 	RosterRevision uint64 `json:"roster"`
 }
 
-// UserContact is where a person is told; without Mail, in their apps alone.
+// UserContact says where a user is notified. If Mail is empty, the user is notified only in apps.
 type UserContact struct {
 	Mail string `json:"mail"`
-	// Lang is the language in which they typed it.
+	// Lang is the language that the user was using when entering the address.
 	Lang string `json:"lang"`
 }
 
 func contactVaultKey(user ident.AccountID) string { return vault.AccountValueName(user, "address") }
 
-// MailSettings returns how the circle sends mail.
+// MailSettings returns the circle's mail server settings.
 func (a *Notifier) MailSettings() (p MailSettings, err error) {
 	err = a.loadFromVault(mailSettingsVaultKey, &p)
 	return p, err
 }
 
-// IsPasswordExposed reports whether a box that was stolen or has parted knows the password of the mail server.
+// IsPasswordExposed reports whether the mail server password in p is known to a box that was since
+// reported stolen or left in a circle split.
 func (a *Notifier) IsPasswordExposed(p MailSettings) bool {
-	c, _ := a.cfg.LoadCircle() // without it, nobody is known to be out
+	c, _ := a.cfg.LoadCircle() // on error, no box is known to be excluded
 	return p.Password != "" && c.LastExclusionRevision > p.RosterRevision
 }
 
-// Contact returns where a person is told.
+// Contact returns where a user is notified.
 func (a *Notifier) Contact(user ident.AccountID) (to UserContact, err error) {
 	err = a.loadFromVault(contactVaultKey(user), &to)
 	return to, err
 }
 
-// DeliveryFailure returns why a letter has not reached a person for an hour or more; empty: none waits.
+// DeliveryFailure returns the reason why mail to a user has been failing for an hour or more. It
+// returns "" if there is no such failure.
 func (a *Notifier) DeliveryFailure(user ident.AccountID) mail.FailureReason {
 	var t notificationRecord
-	if a.loadFromVault(recordVaultKey(user), &t); t.MailFailure == "" { // what cannot be read tells of none
+	if a.loadFromVault(recordVaultKey(user), &t); t.MailFailure == "" { // an unreadable record reports no failure
 		t = a.localRecordFor(user)
 	}
 	return t.MailFailure
 }
 
-// SetMailServer has the circle send by a server, if that takes a letter for trial to its own address, or to that of who sets it.
+// SetMailServer makes s the circle's mail server, provided that s accepts a test email. The test
+// email goes to the user by, or to the server's sender address if that user has no address.
 func (a *Notifier) SetMailServer(ctx context.Context, by ident.AccountID, s mail.Server) error {
 	to, err := a.Contact(by)
 	if err != nil {
@@ -90,12 +94,13 @@ func (a *Notifier) SetMailServer(ctx context.Context, by ident.AccountID, s mail
 	return a.saveToVault(ctx, mailSettingsVaultKey, MailSettings{s, by, c.RosterRevision})
 }
 
-// RemoveMailServer has the circle send no mail.
+// RemoveMailServer removes the mail server settings, so that the circle sends no mail.
 func (a *Notifier) RemoveMailServer(ctx context.Context) error {
 	return a.cfg.Vault.Delete(ctx, mailSettingsVaultKey)
 }
 
-// SetEmailAddress has a person be told at an address, in the language of ctx; an empty one ends that.
+// SetEmailAddress sets the email address at which a user is notified, and stores the language of
+// ctx with it. An empty address turns email off for the user.
 func (a *Notifier) SetEmailAddress(ctx context.Context, user ident.AccountID, input string) error {
 	if input == "" {
 		return a.cfg.Vault.Delete(ctx, contactVaultKey(user))
@@ -107,7 +112,7 @@ func (a *Notifier) SetEmailAddress(ctx context.Context, user ident.AccountID, in
 	return a.saveToVault(ctx, contactVaultKey(user), UserContact{to, i18n.FromContext(ctx).Lang()})
 }
 
-// SendTestMail sends a person a letter for trial.
+// SendTestMail sends a test email to a user.
 func (a *Notifier) SendTestMail(ctx context.Context, user ident.AccountID) error {
 	mailCfg, err := a.MailSettings()
 	to, contactErr := a.Contact(user)
@@ -132,6 +137,8 @@ func (a *Notifier) sendTestMailVia(ctx context.Context, user ident.AccountID, s 
 	return a.cfg.Send(ctx, s, a.addSenderAndFooter(w, c.Name, c.House, mail.Message{To: to, Subject: w.Translate("alarm.trial"), Text: w.Translate("alarm.trial.text"), ID: rand.Text()}))
 }
 
+// allowTestMail reports whether the user is within the rate limit for test emails, and if so counts
+// one more.
 func (a *Notifier) allowTestMail(user ident.AccountID) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -145,27 +152,28 @@ func (a *Notifier) allowTestMail(user ident.AccountID) bool {
 
 func metricsKeyVaultKey(user ident.AccountID) string { return vault.AccountValueName(user, "figures") }
 
-// CreateMetricsKey returns a password that opens the figures of all boxes and nothing else. A person has one; only its hash is kept.
+// CreateMetricsKey creates and returns a password that grants access to the metrics of all boxes
+// and to nothing else. Each user has at most one such key. Only its hash is stored.
 func (a *Notifier) CreateMetricsKey(ctx context.Context, user ident.AccountID) (string, error) {
 	key := strings.ToLower(rand.Text())
 	sum := sha256.Sum256([]byte(key))
 	return key, a.cfg.Vault.Put(ctx, metricsKeyVaultKey(user), sum[:])
 }
 
-// RevokeMetricsKey ends it.
+// RevokeMetricsKey revokes the user's metrics key.
 func (a *Notifier) RevokeMetricsKey(ctx context.Context, user ident.AccountID) error {
 	return a.cfg.Vault.Delete(ctx, metricsKeyVaultKey(user))
 }
 
-// HasMetricsKey reports whether a person has one.
+// HasMetricsKey reports whether the user has a metrics key.
 func (a *Notifier) HasMetricsKey(user ident.AccountID) bool {
 	_, err := a.cfg.Vault.Get(metricsKeyVaultKey(user))
 	return err == nil
 }
 
-// IsValidMetricsKey reports whether a password is that of somebody who keeps a box.
+// IsValidMetricsKey reports whether key is the metrics key of a keeper.
 func (a *Notifier) IsValidMetricsKey(key string) bool {
-	c, _ := a.cfg.LoadCircle() // without it, nobody is a keeper
+	c, _ := a.cfg.LoadCircle() // on error, no user counts as a keeper
 	sum := sha256.Sum256([]byte(key))
 	return slices.ContainsFunc(c.Users, func(p User) bool {
 		storedHash, err := a.cfg.Vault.Get(metricsKeyVaultKey(p.ID))

@@ -8,33 +8,37 @@ import (
 	"redhen/appliance/health/status"
 )
 
-// alertDelays say how long things last before somebody is told.
+// alertDelays holds the durations that determine when users are notified.
 type alertDelays struct {
-	pollInterval time.Duration // between two looks
-	severeDelay  time.Duration
+	pollInterval time.Duration // the time between two polls
+	// severeDelay is how long a severe fault must last before it is reported.
+	severeDelay time.Duration
+	// offlineDelay is how long a house must be offline before it is reported.
 	offlineDelay time.Duration
-	quietPeriod  time.Duration // what comes back within it was never over
+	quietPeriod  time.Duration // an alert that returns within this time was never resolved
 }
 
 func newAlertDelays(hour time.Duration) alertDelays {
 	return alertDelays{pollInterval: max(hour/60, time.Second), severeDelay: hour, offlineDelay: 24 * hour, quietPeriod: hour / 4}
 }
 
-// alertTracker is for how long this box has seen each alarm, by its running time: no clock that is set changes it. It is pure.
+// alertTracker tracks how long this box has observed each alert. It measures running time, so
+// setting the clock does not affect it. It performs no I/O and takes the time as an argument.
 type alertTracker struct {
 	alertDelays
 	startedAt, lastObservedAt time.Time
-	episodes                  map[string]alertEpisode // by key
+	episodes                  map[string]alertEpisode // indexed by alert key
 }
 
-// alertEpisode is an alarm that is there, or was a short while ago.
+// alertEpisode is an alert that is active or was active a short time ago.
 type alertEpisode struct {
 	firstSeen, lastSeen time.Time
 	family              string
 	policy              status.AlertPolicy
 }
 
-// observe notes what is there now.
+// observe records the alerts that are active at now, and forgets those that have been inactive for
+// the quiet period.
 func (w *alertTracker) observe(alerts []status.Alert, now time.Time) {
 	if w.episodes == nil {
 		w.startedAt, w.episodes = now, map[string]alertEpisode{}
@@ -51,8 +55,9 @@ func (w *alertTracker) observe(alerts []status.Alert, now time.Time) {
 	maps.DeleteFunc(w.episodes, func(_ string, s alertEpisode) bool { return now.Sub(s.lastSeen) >= w.quietPeriod })
 }
 
-// isDue reports whether an alarm has lasted long enough. A box that was started meanwhile believes the date since which a
-// house is away, when it has missed the house for a while itself.
+// isDue reports whether an alert has lasted long enough to be sent. A box that restarted during an
+// outage trusts the recorded date since which a house has been offline, but only after it has
+// observed the outage for severeDelay itself.
 func (w *alertTracker) isDue(a status.Alert, date time.Time) bool {
 	s, ok := w.episodes[a.Key]
 	switch lasted := w.lastObservedAt.Sub(s.firstSeen); {
@@ -65,7 +70,9 @@ func (w *alertTracker) isDue(a status.Alert, date time.Time) bool {
 	}
 }
 
-// isResolved reports whether nothing is left of a family that was told. Another house that is away for a night does not keep it.
+// isResolved reports whether no alert remains of a family that the user was notified of. Another
+// house that is offline only briefly, and was therefore never reported, does not keep the family
+// open.
 func (w *alertTracker) isResolved(family string, t notificationRecord) bool {
 	for key, s := range w.episodes {
 		if s.family == family && (s.policy != status.PolicyDelayed || t.hasKey(key)) {
@@ -75,14 +82,16 @@ func (w *alertTracker) isResolved(family string, t notificationRecord) bool {
 	return w.lastObservedAt.Sub(w.startedAt) >= w.quietPeriod
 }
 
-// notification is what one message says.
+// notification is the content of one message: the new alerts and the resolved alerts.
 type notification struct {
 	newAlerts []status.Alert
 	resolved  []sentAlert
 }
 
-// nextNotification returns what a person must hear who was told t, and what they have been told then. alarms are those that concern them.
-// Of what they heard from elsewhere nothing is said again, and its end is not said here.
+// nextNotification returns the notification that is due for a user with the record t, and the
+// user's record after that notification. alerts are the active alerts that concern the user.
+//
+// Alerts in sentElsewhere are not sent again, and their resolution is not reported here.
 func (w *alertTracker) nextNotification(t, sentElsewhere notificationRecord, alerts []status.Alert, date time.Time) (n notification, updated notificationRecord) {
 	alreadySent := t.withAlerts(sentElsewhere.OpenAlerts)
 	dueFamilies := map[string]bool{}
@@ -113,7 +122,8 @@ func (w *alertTracker) nextNotification(t, sentElsewhere notificationRecord, ale
 	return n, updated
 }
 
-// hasEndedBeforeFamily reports whether a matter has ended while another of its family goes on: when it comes back, it is news again.
+// hasEndedBeforeFamily reports whether m has ended while another reported alert of its family is
+// still active. Such an alert is dropped from the record, so that it is sent again if it returns.
 func (w *alertTracker) hasEndedBeforeFamily(m sentAlert, t notificationRecord) bool {
 	isActive := func(m sentAlert) bool { _, ok := w.episodes[m.Key]; return ok }
 	return !isActive(m) && w.lastObservedAt.Sub(w.startedAt) >= w.quietPeriod &&

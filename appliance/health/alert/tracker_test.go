@@ -11,7 +11,7 @@ import (
 	"redhen/appliance/health/status"
 )
 
-// alertSpan is an alarm that is there from one minute to another.
+// alertSpan is an alert that is active from one minute until another.
 type alertSpan struct {
 	key      string
 	from, to int
@@ -35,7 +35,8 @@ func (s alertSpan) toAlert(start time.Time) status.Alert {
 	return a
 }
 
-// simulateNotifications returns those of five days, each with its minute. The box starts again at a minute, unless that is 0.
+// simulateNotifications simulates five days and returns the notifications, each prefixed with its
+// minute. The box restarts at the minute restart, unless that is 0.
 func simulateNotifications(spans []alertSpan, restart int) (list []string) {
 	start := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 	w, t := alertTracker{alertDelays: newAlertDelays(time.Hour)}, notificationRecord{}

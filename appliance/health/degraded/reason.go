@@ -1,5 +1,5 @@
-// Package degraded says why a box cannot do its work, in the same words on its page, on its
-// screen, and to commands and programs.
+// Package degraded describes why a box cannot operate normally. The web page, the box's screen, the
+// command line and API clients all use these same descriptions.
 package degraded
 
 import (
@@ -13,38 +13,40 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// Code is what holds a box up. The texts are shown by --json and never change.
+// Code identifies the condition that keeps a box from operating. The values appear in --json output
+// and must never change.
 type Code string
 
-// What can hold a box up.
+// These are the conditions that can keep a box from operating.
 const (
-	CodeNoCircleState             Code = "no-records"         // those of its circle; it knows friends who have them
-	CodeNoCircleStateSoleBox      Code = "no-records-alone"   // it was alone in its circle
-	CodeNoCircleStatePeersUnknown Code = "no-records-unknown" // it does not know who else was in it
-	CodeNoBoxKey                  Code = "no-key"             // its files can be read, and it has friends
-	CodeNoBoxKeySoleBox           Code = "no-key-alone"       // its files can be read, and nobody else has them
+	CodeNoCircleState             Code = "no-records"         // the circle state is missing, but known peers have it
+	CodeNoCircleStateSoleBox      Code = "no-records-alone"   // as above, and the box was alone in its circle
+	CodeNoCircleStatePeersUnknown Code = "no-records-unknown" // as above, and the box does not know its peers
+	CodeNoBoxKey                  Code = "no-key"             // the box key is missing; files are readable and peers exist
+	CodeNoBoxKeySoleBox           Code = "no-key-alone"       // as above, but no other box has the files
 	CodeNoBoxKeyOrCircleState     Code = "no-key-no-records"
 	CodeDiskReadOnly              Code = "read-only"
 	CodeDiskFull                  Code = "disk-full"
 	CodePermissionDenied          Code = "not-allowed"
-	CodeStateDirUnusable          Code = "no-folder" // the state directory takes no lock or no socket, for any other reason
-	CodeStartFailed               Code = "no-start"  // for any other reason
-	CodeStoppedUnexpectedly       Code = "stopped"   // it ran, and ended for any other reason
-	CodeSoftwareTooOld            Code = "too-old"   // and takes no updates
+	CodeStateDirUnusable          Code = "no-folder" // no lock or socket in the state directory, for another reason
+	CodeStartFailed               Code = "no-start"  // startup failed for another reason
+	CodeStoppedUnexpectedly       Code = "stopped"   // the box ran and then stopped for another reason
+	CodeSoftwareTooOld            Code = "too-old"   // the software is too old and receives no updates
 )
 
-// AllCodes returns all codes.
+// AllCodes returns all defined codes.
 func AllCodes() []Code {
 	return []Code{CodeNoCircleState, CodeNoCircleStateSoleBox, CodeNoCircleStatePeersUnknown, CodeNoBoxKey, CodeNoBoxKeySoleBox, CodeNoBoxKeyOrCircleState, CodeDiskReadOnly, CodeDiskFull, CodePermissionDenied, CodeStateDirUnusable, CodeStartFailed, CodeStoppedUnexpectedly, CodeSoftwareTooOld}
 }
 
-// Reason is why a box is stuck; zero: it is not.
+// Reason says why a box is degraded. The zero value means that the box is operating normally.
 type Reason struct {
 	Code   Code   `json:"code"`
-	Detail string `json:"detail,omitempty"` // for a helper; it may use any word
+	Detail string `json:"detail,omitempty"` // for a technical helper; may contain jargon
 }
 
-// FromError returns the reason that an error gives; other is the code where it tells nothing about the disk.
+// FromError returns the Reason for err. It uses the code fallback unless err reports a read-only
+// disk, a full disk or a denied permission.
 func FromError(err error, fallback Code) Reason {
 	r := Reason{fallback, err.Error()}
 	switch {
@@ -58,21 +60,23 @@ func FromError(err error, fallback Code) Reason {
 	return r
 }
 
-// IsZero reports whether the box is not stuck.
+// IsZero reports whether the box is operating normally.
 func (r Reason) IsZero() bool { return r.Code == "" }
 
-// CanReadFiles reports whether people can still fetch their files from the box.
+// CanReadFiles reports whether users can still download their files from the box.
 func (r Reason) CanReadFiles() bool { return r.Code == CodeNoBoxKey || r.Code == CodeNoBoxKeySoleBox }
 
-// IsFixedByReset reports whether the box would work if it set everything aside.
+// IsFixedByReset reports whether resetting the box, which sets all its data aside, would make it
+// work again.
 func (r Reason) IsFixedByReset() bool {
 	return !r.IsZero() && !slices.Contains([]Code{CodeDiskReadOnly, CodeDiskFull, CodePermissionDenied, CodeStateDirUnusable, CodeSoftwareTooOld}, r.Code)
 }
 
-// Heading is the reason in a few words.
+// Heading returns the reason as a short heading.
 func (r Reason) Heading(w *i18n.Translator) string { return r.translatePart(w, "head") }
 
-// Fault answers a keeper's questions.
+// Fault returns the reason as a [status.Fault], which tells a keeper what happened, whether
+// anything is lost, what recovers automatically, and what to do.
 func (r Reason) Fault(w *i18n.Translator) status.Fault {
 	f := status.Fault{
 		Code: status.FaultCode(r.Code), Severity: status.SeverityCritical,
@@ -84,13 +88,14 @@ func (r Reason) Fault(w *i18n.Translator) status.Fault {
 	return f
 }
 
-// FullText is all of it in one line, without the detail.
+// FullText returns the heading and all the explanations in one line, without Detail.
 func (r Reason) FullText(w *i18n.Translator) string {
 	f := r.Fault(w)
 	return strings.Join([]string{r.Heading(w) + ".", f.Description, f.DataLoss, f.SelfHealing, f.Action}, " ")
 }
 
-// translatePart returns the code's own text for a part, else the one for all.
+// translatePart returns the code's own message for the given part of the description, or the
+// generic message if the code has none.
 func (r Reason) translatePart(w *i18n.Translator, part string) string {
 	if specificKey := "stuck." + string(r.Code) + "." + part; w.HasMessage(specificKey) {
 		return w.Translate(specificKey)

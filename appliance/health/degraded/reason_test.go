@@ -22,7 +22,8 @@ func TestReason_HasDistinctTextInEveryLanguage(t *testing.T) {
 	}
 }
 
-// Rule: nobody is told to begin anew where the disk is what is wrong.
+// TestFromError_ClassifiesDiskErrors checks the code for each system error, and that a reset is
+// never recommended when the disk is at fault.
 func TestFromError_ClassifiesDiskErrors(t *testing.T) {
 	for errno, want := range map[syscall.Errno]Code{syscall.EROFS: CodeDiskReadOnly, syscall.ENOSPC: CodeDiskFull, syscall.EACCES: CodePermissionDenied, syscall.ENOTDIR: CodeStartFailed} {
 		got := FromError(&fs.PathError{Op: "open", Path: "lock", Err: errno}, CodeStartFailed)

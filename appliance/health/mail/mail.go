@@ -1,5 +1,5 @@
-// Package mail hands a letter in plain text to somebody's mail server. Nothing is ever sent in the
-// clear, and the server's certificate is always checked.
+// Package mail submits plain-text email to an SMTP server that a user has configured. It always
+// uses TLS and always verifies the server's certificate.
 package mail
 
 import (
@@ -17,40 +17,44 @@ import (
 	gomail "github.com/wneessen/go-mail"
 )
 
-// sendTimeout bounds one letter, from the first packet to the server's yes.
+// sendTimeout limits the time for sending one message, from the first packet until the server
+// accepts it.
 const sendTimeout = 20 * time.Second
 
-// maxHeaderLength bounds a name or a subject, in letters.
+// maxHeaderLength is the maximum length of a sender name or a subject, in characters.
 const maxHeaderLength = 150
 
-// Message is one message to one person.
+// Message is one email to one recipient.
 type Message struct {
 	To string
-	// SenderName and Subject are people's text: whatever they have, each stays one header.
+	// SenderName and Subject may contain arbitrary user input. Each is sanitized so that it stays
+	// within a single header.
 	SenderName, Subject string
 	Text                string
-	// ID has letters and digits. Of two letters with one ID, most mailboxes show one.
+	// ID is the local part of the Message-ID and consists of letters and digits. Most mailboxes
+	// show only one of several messages with the same ID.
 	ID string
 }
 
-// FailureReason says why a letter was not taken. Its texts are stored, and never change.
+// FailureReason says why a message was not accepted. Its values are stored and must never change.
 type FailureReason string
 
-// The troubles.
+// These are the reasons why sending can fail.
 const (
 	ErrServerUnreachable    FailureReason = "unreached"
-	ErrUntrustedCertificate FailureReason = "untrusted" // its certificate
-	ErrTLSUnavailable       FailureReason = "unlocked"  // it offers no TLS
+	ErrUntrustedCertificate FailureReason = "untrusted" // the server's certificate failed verification
+	ErrTLSUnavailable       FailureReason = "unlocked"  // the server does not offer TLS
 	ErrLoginRejected        FailureReason = "login"
 	ErrSenderRejected       FailureReason = "sender"
 	ErrRecipientRejected    FailureReason = "reader"
 	ErrMessageRefused       FailureReason = "refused"
 )
 
-// Error returns the trouble as it is stored.
+// Error returns the stored value, prefixed with "mail: ".
 func (t FailureReason) Error() string { return "mail: " + string(t) }
 
-// Send returns nil when the server has taken the letter; every error wraps a Trouble.
+// Send submits a message to the server s and returns nil once the server has accepted it. Every
+// error wraps a [FailureReason].
 func Send(ctx context.Context, s Server, message Message) error {
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
@@ -84,32 +88,33 @@ func buildMessage(s Server, message Message) (*gomail.Msg, error) {
 	msg.ToMailAddress(to)
 	msg.Subject(sanitizeHeader(message.Subject))
 	msg.SetMessageIDWithValue(message.ID + "@" + domainOf(from.Address))
-	msg.SetGenHeader("Auto-Submitted", "auto-generated") // RFC 3834: no answer that somebody is on holiday
+	msg.SetGenHeader("Auto-Submitted", "auto-generated") // RFC 3834: suppresses out-of-office replies
 	msg.SetBodyString(gomail.TypeTextPlain, message.Text)
 	return msg, nil
 }
 
-// sanitizeHeader makes of any text what can stand in a header, and be read there as it is.
+// sanitizeHeader converts arbitrary text into a single line that is safe in a header and that mail
+// clients display unchanged.
 func sanitizeHeader(text string) string {
 	text = strings.Join(strings.FieldsFunc(strings.ToValidUTF8(text, ""), func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }), " ")
 	if runes := []rune(text); len(runes) > maxHeaderLength {
 		text = string(runes[:maxHeaderLength-1]) + "…"
 	}
-	return strings.ReplaceAll(text, "=?", "= ?") // else the reader's program takes it for an encoding (RFC 2047)
+	return strings.ReplaceAll(text, "=?", "= ?") // or mail clients would decode it as an encoded word (RFC 2047)
 }
 
-// smtpSession is the connection for one letter.
+// smtpSession is the SMTP connection for one message.
 type smtpSession struct {
 	server         Server
-	ctx            context.Context // the connection ends with it
-	tlsEstablished bool            // TLS has begun, with a good certificate
+	ctx            context.Context // the connection is closed when this is done
+	tlsEstablished bool            // TLS has been established with a valid certificate
 }
 
 func (l *smtpSession) clientOptions() []gomail.Option {
 	s := l.server
 	policy := gomail.TLSMandatory
 	if s.ImplicitTLS {
-		policy = gomail.NoTLS // dial has it
+		policy = gomail.NoTLS // dial sets up TLS itself
 	}
 	options := []gomail.Option{
 		gomail.WithPort(s.Port), gomail.WithTLSPolicy(policy), gomail.WithTLSConfig(l.tlsConfig()), gomail.WithDialContextFunc(l.dial),
@@ -124,10 +129,10 @@ func (l *smtpSession) clientOptions() []gomail.Option {
 
 func (l *smtpSession) tlsConfig() *tls.Config {
 	cfg := &tls.Config{ServerName: l.server.Host, MinVersion: tls.VersionTLS12}
-	cfg.VerifyConnection = func(tls.ConnectionState) error { l.tlsEstablished = true; return nil } // called after the usual checks
+	cfg.VerifyConnection = func(tls.ConnectionState) error { l.tlsEstablished = true; return nil } // called after the standard verification
 	if l.server.RootCertsPEM != "" {
 		cfg.RootCAs = x509.NewCertPool()
-		cfg.RootCAs.AppendCertsFromPEM([]byte(l.server.RootCertsPEM)) // without any, nobody is trusted
+		cfg.RootCAs.AppendCertsFromPEM([]byte(l.server.RootCertsPEM)) // if none can be parsed, no server is trusted
 	}
 	return cfg
 }
@@ -144,7 +149,8 @@ func (l *smtpSession) dial(ctx context.Context, network, address string) (net.Co
 	return c, nil
 }
 
-// classifyError finds the trouble by how far the letter came.
+// classifyError determines the failure reason from err and from how far the SMTP session
+// progressed.
 func (l *smtpSession) classifyError(err error) FailureReason {
 	_, isCertErr := errors.AsType[*tls.CertificateVerificationError](err)
 	reply, hasReply := errors.AsType[*textproto.Error](err)
@@ -163,7 +169,7 @@ func (l *smtpSession) classifyError(err error) FailureReason {
 		return ErrMessageRefused
 	case l.tlsEstablished && !isNetErr:
 		return ErrLoginRejected
-	case strings.Contains(err.Error(), "STARTTLS"): // the library has no value for it
+	case strings.Contains(err.Error(), "STARTTLS"): // the library has no error value for this case
 		return ErrTLSUnavailable
 	}
 	return ErrServerUnreachable

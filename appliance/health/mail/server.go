@@ -13,38 +13,42 @@ import (
 	"golang.org/x/net/idna"
 )
 
-// What can be wrong with what somebody typed.
+// These errors report invalid user input.
 var (
 	ErrInvalidAddress    = errors.New("mail: no address")
 	ErrInvalidServerName = errors.New("mail: no name of a server")
 	ErrInvalidRootCerts  = errors.New("mail: no certificate")
 )
 
-// The ports for handing in mail (RFC 8314).
+// These are the ports for mail submission (RFC 8314).
 const (
 	portStartTLS    = 587
 	portImplicitTLS = 465
 )
 
-// maxAddressBytes is the length of the longest address, in bytes (RFC 5321, 4.5.3.1).
+// maxAddressBytes is the maximum length of an email address, in bytes (RFC 5321, section 4.5.3.1).
 const maxAddressBytes = 254
 
-// Server is where letters are handed in, and as whom.
+// Server describes an SMTP submission server and the account to use there.
 type Server struct {
 	Host string `json:"host"`
 	Port int    `json:"port"`
-	// ImplicitTLS: TLS from the first byte on; else after STARTTLS.
+	// ImplicitTLS is true if the connection uses TLS from the first byte. Otherwise it is upgraded
+	// with STARTTLS.
 	ImplicitTLS bool   `json:"direct,omitempty"`
 	From        string `json:"from"`
-	// Without a Password nobody logs in.
+	// Login and Password are the SMTP credentials. If Password is empty, the client does not
+	// authenticate.
 	Login    string `json:"login,omitempty"`
 	Password string `json:"password,omitempty"`
-	// RootCertsPEM are the certificates that are trusted, in PEM; empty: those that all browsers trust.
+	// RootCertsPEM holds the trusted root certificates in PEM format. If it is empty, the default
+	// roots are used, which are those that browsers trust.
 	RootCertsPEM string `json:"roots,omitempty"`
 }
 
-// NewServer reads what somebody typed. where is a name, with or without a port; "smtps://" before it, or port 465, ask for
-// TLS from the start. An empty login is the address.
+// NewServer returns the Server for the settings that a user entered. addr is a host name with an
+// optional port. The prefix "smtps://" or port 465 selects implicit TLS. An empty login defaults to
+// the from address.
 func NewServer(addr, from, login, password, roots string) (s Server, err error) {
 	if s.From, err = CleanAddress(from); err != nil {
 		return s, err
@@ -74,7 +78,7 @@ func NewServer(addr, from, login, password, roots string) (s Server, err error) 
 	return s, nil
 }
 
-// HostPort is the server as NewServer reads it.
+// HostPort returns the server's address in the form that [NewServer] accepts.
 func (s Server) HostPort() string {
 	addr := net.JoinHostPort(s.Host, strconv.Itoa(s.Port))
 	if s.ImplicitTLS && s.Port != portImplicitTLS {
@@ -83,7 +87,8 @@ func (s Server) HostPort() string {
 	return addr
 }
 
-// CleanAddress returns the bare address in what somebody typed or pasted, or ErrInvalidAddress.
+// CleanAddress returns the bare email address in text that a user typed or pasted. It returns
+// [ErrInvalidAddress] if the text is not a single valid address.
 func CleanAddress(input string) (string, error) {
 	a, err := parseUnquotedAddress(strings.TrimPrefix(strings.TrimSpace(input), "mailto:"))
 	if err != nil {
@@ -92,7 +97,8 @@ func CleanAddress(input string) (string, error) {
 	return a.Address, nil
 }
 
-// parseUnquotedAddress takes only addresses that need no quotes.
+// parseUnquotedAddress parses an email address and converts its domain to ASCII. It accepts only
+// addresses that need no quoting.
 func parseUnquotedAddress(text string) (*mail.Address, error) {
 	a, err := mail.ParseAddress(text)
 	if err != nil {

@@ -9,40 +9,43 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// Alert is a fault for which people may have to be called.
+// Alert is a fault that may justify sending a message to users.
 type Alert struct {
 	Fault
-	// Key is the same as long as it is the same matter, whatever the language and the day. Alarms of
-	// one Family are told together, and are over together.
+	// Key identifies the underlying problem. It does not change with the language or the date.
+	// Alerts with the same Family are sent together and are resolved together.
 	Key, Family string
 	Policy      AlertPolicy
-	// LocalOnly: no other box knows of it. Everybody: it is not for keepers alone.
+	// LocalOnly is set if only this box can detect the fault. ForAllUsers is set if the alert goes
+	// to all users and not only to keepers.
 	LocalOnly, ForAllUsers bool
 }
 
-// AlertPolicy says when an alarm is worth a message.
+// AlertPolicy determines when an alert causes a message.
 type AlertPolicy int
 
-// The urges.
+// The alert policies.
 const (
-	PolicyPrompt    AlertPolicy = iota // when it has lasted a while
-	PolicyDelayed                      // a house is away: when that has lasted long
-	PolicyFollowUp                     // as Grave, unless its family was told: then it is no news
-	PolicyNeverSend                    // never; but its family is not over
+	PolicyPrompt    AlertPolicy = iota // send once the fault has lasted a while
+	PolicyDelayed                      // a house is offline: send once that has lasted long
+	PolicyFollowUp                     // like PolicyPrompt, unless the family was already reported
+	PolicyNeverSend                    // never send, but keep the family unresolved
 )
 
-// FamilyHouseOutage is the family of all that follows when a house falls silent, until the copies are whole again.
+// FamilyHouseOutage is the family of all alerts that result from a house going offline. The family
+// stays unresolved until all replicas are complete again.
 const FamilyHouseOutage = "houses"
 
-// AppliesTo reports whether the alarm is for the person of a login name.
+// AppliesTo reports whether the alert is meant for the user with the given login name.
 func (a Alert) AppliesTo(login string, keeper bool) bool {
 	return keeper || a.ForAllUsers || a.affectsUser(login)
 }
 
-// Observation is what a box has seen at one moment.
+// Observation is a snapshot of the facts that a box collected at one moment.
 type Observation struct{ facts Facts }
 
-// Observe returns what the box saw last, if that is not older than fresh; else it looks again.
+// Observe returns the facts that the recorder collected last, if they are younger than maxAge.
+// Otherwise it collects new facts.
 func (m *Monitor) Observe(ctx context.Context, maxAge time.Duration) (Observation, error) {
 	if facts := m.recordedFacts.Load(); facts != nil && m.cfg.Now().Sub(facts.Now).Abs() < maxAge {
 		return Observation{*facts}, nil
@@ -51,7 +54,8 @@ func (m *Monitor) Observe(ctx context.Context, maxAge time.Duration) (Observatio
 	return Observation{facts}, err
 }
 
-// ReportAndAlerts returns the report and its alarms, the gravest first, in a language.
+// ReportAndAlerts builds the report and its alerts in the given language. The most severe alerts
+// come first.
 func (s Observation) ReportAndAlerts(tr *i18n.Translator) (Report, []Alert) {
 	s.facts.Translator = tr
 	r, list := buildAlerts(s.facts)
@@ -62,13 +66,14 @@ func (s Observation) ReportAndAlerts(tr *i18n.Translator) (Report, []Alert) {
 	return r, list
 }
 
-// withoutLocalFacts leaves out what only this box can know.
+// withoutLocalFacts returns a copy of f without the facts that only this box can know.
 func (f Facts) withoutLocalFacts() Facts {
 	f.Disk, f.Hardware, f.Wifi, f.CardProblems, f.RepairedStateFiles = DiskSpace{}, Hardware{}, Wifi{}, nil, nil
 	f.Departure, f.Expulsion, f.SplitBrain, f.RejoinRequests, f.Tickets = nil, nil, nil, nil, nil
 	return f
 }
 
+// buildAlerts builds the report for f and derives the alerts from its faults.
 func buildAlerts(f Facts) (r Report, list []Alert) {
 	s := evaluateFacts(f)
 	r = *s.report
@@ -83,6 +88,7 @@ func buildAlerts(f Facts) (r Report, list []Alert) {
 	return r, list
 }
 
+// alertFor converts a finding to an alert. It returns false if the finding raises no alert.
 func (s *ruleContext) alertFor(r faultRule, found finding) (a Alert, ok bool) {
 	a = Alert{Fault: r.toFault(s.Translator, found), Family: FamilyHouseOutage, Key: string(r.code)}
 	switch r.code {
@@ -106,7 +112,7 @@ func (s *ruleContext) alertFor(r faultRule, found finding) (a Alert, ok bool) {
 	return a, true
 }
 
-// offlineSinceFromLog is tally.awaySince for the house of a name.
+// houseOfflineSince is like factIndex.offlineSince, but looks the house up by name.
 func (s *ruleContext) houseOfflineSince(house string) (since time.Time) {
 	for _, h := range s.report.Houses {
 		if h.Name == house {

@@ -7,9 +7,10 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// Every fault that is more than a note raises an alarm, under one key in all languages.
+// Every fault that is more than informational raises an alert, and the alert has the same key in
+// all languages.
 func TestAlerts_RaisedForEverySevereFault(t *testing.T) {
-	conditional := []FaultCode{CodeSingleHouse, CodeReplicasNotVoting, CodeReplicasSyncing, CodeWritesUnreplicated, CodeReplicationUnknown} // not all is safe
+	conditional := []FaultCode{CodeSingleHouse, CodeReplicasNotVoting, CodeReplicasSyncing, CodeWritesUnreplicated, CodeReplicationUnknown} // these raise an alert only if data is not safe
 	for code, f := range faultScenarios() {
 		r, english := Observation{f}.ReportAndAlerts(i18n.English())
 		_, german := Observation{f}.ReportAndAlerts(i18n.ForLanguage("de"))

@@ -10,17 +10,19 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// isLossRecord reports whether what a box keeps aside is the note of a list that was restored in part.
+// isLossRecord reports whether a quarantined file is a loss record, which a box writes when it can
+// restore a catalog only in part.
 func isLossRecord(file string) bool { return strings.HasSuffix(file, statedir.SuffixLossReport) }
 
-// findCatalogLoss tells of such lists, until somebody gives the rest up.
+// findCatalogLoss reports partly restored catalogs, until a user discards the loss record.
 func findCatalogLoss(s *ruleContext) []finding {
 	return s.findingsPerBox(func(sh raftnode.ShardStatus) (string, bool) {
 		return "noted in " + sh.QuarantinedFile, isLossRecord(sh.QuarantinedFile)
 	})
 }
 
-// withSingleBoxVariant has the faults of a circle's only box told in the words for that: nothing comes from another house.
+// withSingleBoxVariant wraps a detector so that it uses the "only" message variant if the circle
+// has a single box. That variant does not promise a repair from another house.
 func withSingleBoxVariant(find func(*ruleContext) []finding) func(*ruleContext) []finding {
 	return func(s *ruleContext) []finding {
 		list := find(s)
@@ -33,7 +35,8 @@ func withSingleBoxVariant(find func(*ruleContext) []finding) func(*ruleContext) 
 	}
 }
 
-// describeCatalogLoss says what is given up with such notes, and names the files of the reader's own spaces.
+// describeCatalogLoss says what is lost when loss records are discarded. It names the files in the
+// spaces for which isOwn returns true.
 func describeCatalogLoss(tr *i18n.Translator, records []raftnode.QuarantinedJournal, isOwn func(ident.ShardID) bool) string {
 	var names []string
 	for _, d := range records {
@@ -48,13 +51,14 @@ func describeCatalogLoss(tr *i18n.Translator, records []raftnode.QuarantinedJour
 	return text
 }
 
-// describePaths names the first of some files, and counts the rest.
+// describePaths returns a sentence that names the first few paths and counts the rest.
 func describePaths(tr *i18n.Translator, paths []string) string {
 	shown := min(len(paths), maxLostNames)
 	return tr.Translate("unsent.names", "names", tr.FormatFileNames(paths[:shown], len(paths)-shown))
 }
 
-// lossKeySuffix is what follows the code of such a row in the key of its words.
+// lossKeySuffix returns the suffix of the message key for a loss event, which follows the event
+// code.
 func lossKeySuffix(l circlestate.DataLossEvent) (key string) {
 	if l.Space == ident.CircleShard {
 		key = ".circle"

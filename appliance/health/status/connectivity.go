@@ -8,41 +8,42 @@ import (
 	"redhen/provision/p2p/addrbook"
 )
 
-// DiagnosisCode names why a house is reached as it is. The texts are shown by --json and
-// never change.
+// DiagnosisCode identifies the reason why a house has its kind of connection. The string values
+// appear in --json output and never change.
 type DiagnosisCode string
 
-// The ways.
+// The connectivity diagnoses.
 const (
-	DiagnosisPubliclyReachable  DiagnosisCode = "open"           // can be called from the internet
-	DiagnosisUntested           DiagnosisCode = "untried"        // nobody outside has tried yet
-	DiagnosisRouterUnresponsive DiagnosisCode = "router-silent"  // lets nobody in, and cannot be asked
-	DiagnosisRouterRefused      DiagnosisCode = "router-refuses" // was asked and refused
-	DiagnosisCarrierNAT         DiagnosisCode = "carrier"        // the provider shares one address among many
-	DiagnosisFirewalled         DiagnosisCode = "filtered"       // its own address, and nobody gets in
-	DiagnosisUDPBlocked         DiagnosisCode = "udp-blocked"    // only TCP gets out
+	DiagnosisPubliclyReachable  DiagnosisCode = "open"           // reachable from the internet
+	DiagnosisUntested           DiagnosisCode = "untried"        // no box has tested it from outside yet
+	DiagnosisRouterUnresponsive DiagnosisCode = "router-silent"  // the router blocks inbound traffic and ignores port mapping requests
+	DiagnosisRouterRefused      DiagnosisCode = "router-refuses" // the router refused a port mapping
+	DiagnosisCarrierNAT         DiagnosisCode = "carrier"        // the provider shares one address among many customers
+	DiagnosisFirewalled         DiagnosisCode = "filtered"       // it has a public address, but inbound traffic is blocked
+	DiagnosisUDPBlocked         DiagnosisCode = "udp-blocked"    // only outbound TCP works
 	DiagnosisDirect             DiagnosisCode = "direct"
-	DiagnosisStrictNAT          DiagnosisCode = "strict"  // relayed, since the routers let no direct way be found
-	DiagnosisSeekingDirectPath  DiagnosisCode = "relayed" // relayed, and a direct way is still looked for
-	DiagnosisClockBehind        DiagnosisCode = "clock"   // away: our clock is wrong
-	DiagnosisIsolated           DiagnosisCode = "alone"   // away, like everybody
+	DiagnosisStrictNAT          DiagnosisCode = "strict"  // relayed, because the routers prevent a direct connection
+	DiagnosisSeekingDirectPath  DiagnosisCode = "relayed" // relayed while the search for a direct connection continues
+	DiagnosisClockBehind        DiagnosisCode = "clock"   // offline, and the local clock is wrong
+	DiagnosisIsolated           DiagnosisCode = "alone"   // offline, like all other houses
 	DiagnosisNoPublicBox        DiagnosisCode = "nobody-outside"
-	DiagnosisHouseOffline       DiagnosisCode = "silent" // away, though it could be called
+	DiagnosisHouseOffline       DiagnosisCode = "silent" // offline although a connection should be possible
 )
 
-// ConnectivityDiagnosis says why a house is reached as it is.
+// ConnectivityDiagnosis explains why a house has its kind of connection.
 type ConnectivityDiagnosis struct {
 	Code DiagnosisCode `json:"code"`
-	// Reason is a sentence; empty where there is nothing to explain.
+	// Reason is a translated sentence. It is empty if there is nothing to explain.
 	Reason string `json:"why,omitempty"`
-	// Action is the one thing that would help; empty where nothing needs to.
+	// Action is the single step that would help. It is empty if none is needed.
 	Action string `json:"do,omitempty"`
 }
 
-// maxClockLag is how far the own clock may be behind others' before it is the reason.
+// maxClockLag is how far the local clock may lag behind other clocks before it is blamed for an
+// outage.
 const maxClockLag = 10 * time.Minute
 
-// fillDiagnoses fills in the ways of the houses.
+// fillDiagnoses fills in the connectivity diagnosis of each house.
 func (t *factIndex) fillDiagnoses(houses []House) {
 	here := t.facts.Translator.Translate("reached.here")
 	for _, h := range houses {
@@ -54,13 +55,14 @@ func (t *factIndex) fillDiagnoses(houses []House) {
 		h := &houses[i]
 		code, house := t.diagnoseHouse(*h, len(houses)), h.Name
 		if code == DiagnosisUDPBlocked && t.houseObstacle(*h) != addrbook.ObstacleUDPBlocked {
-			house = here // it is our network that lets none out
+			house = here // it is the local network that blocks UDP
 		}
 		h.Diagnosis = translateDiagnosis(t.facts.Translator, code, "house", house, "here", here, "via", stringOr(h.Connection.Via, t.facts.Translator.Translate("another-house")), "slow", t.facts.Translator.FormatDuration(t.facts.Reachability.ClockLag))
 	}
 }
 
-// translateDiagnosis says a way in words, "way.CODE" and "way.CODE.do"; a direct one needs none.
+// translateDiagnosis translates a diagnosis using the messages "way.CODE" and "way.CODE.do". A
+// direct connection has no messages.
 func translateDiagnosis(tr *i18n.Translator, code DiagnosisCode, pairs ...any) ConnectivityDiagnosis {
 	translate := func(key string) string {
 		if !tr.HasMessage(key) {
@@ -71,7 +73,8 @@ func translateDiagnosis(tr *i18n.Translator, code DiagnosisCode, pairs ...any) C
 	return ConnectivityDiagnosis{Code: code, Reason: translate("way." + string(code)), Action: translate("way." + string(code) + ".do")}
 }
 
-// diagnoseHouse finds the reason for how a house is reached.
+// diagnoseHouse determines why a house has its kind of connection. The argument houses is the
+// number of houses in the circle.
 func (t *factIndex) diagnoseHouse(h House, houses int) DiagnosisCode {
 	switch h.Connection.Kind {
 	case ConnLocal:
@@ -92,7 +95,7 @@ func (t *factIndex) diagnoseHouse(h House, houses int) DiagnosisCode {
 	return DiagnosisHouseOffline
 }
 
-// diagnoseRelayed finds what keeps two boxes from a direct way.
+// diagnoseRelayed determines what prevents a direct connection to a house.
 func (t *factIndex) diagnoseRelayed(h House) DiagnosisCode {
 	ours, theirs := t.facts.Reachability.Obstacle, t.houseObstacle(h)
 	switch {
@@ -104,7 +107,8 @@ func (t *factIndex) diagnoseRelayed(h House) DiagnosisCode {
 	return DiagnosisSeekingDirectPath
 }
 
-// houseObstacle is the lowest wall of the house's boxes.
+// houseObstacle returns the obstacle to inbound connections for a house. There is none if any box
+// of the house has none. Otherwise the first known obstacle counts.
 func (t *factIndex) houseObstacle(h House) addrbook.Obstacle {
 	obstacle := addrbook.ObstacleUnknown
 	for _, b := range h.Boxes {

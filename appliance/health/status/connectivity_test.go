@@ -39,8 +39,8 @@ func TestDiscoveryStatus_Descriptions(t *testing.T) {
 	}
 }
 
-// Rule: every way has words, none of which a person would not say, and every house of
-// every scene gets the way that is meant.
+// Every diagnosis has messages without internal terms, and the house in each scenario gets the
+// expected diagnosis.
 func TestConnectivity_Diagnoses(t *testing.T) {
 	nobody := withObstacles(withOfflineBox(healthyFacts(3), 2), addrbook.ObstacleNoPortMapping, addrbook.ObstacleNoPortMapping)
 	nobody.InternetReachable = false

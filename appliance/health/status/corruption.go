@@ -10,7 +10,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Why a copy stopped. isNewerFormatError: for something it does not know.
+// isNewerFormatError reports whether a replica stopped because it met data that needs a newer
+// release. Like the functions below, it classifies the error text of a stopped replica.
 func isNewerFormatError(errText string) bool {
 	return strings.Contains(errText, circlestate.ErrUnknownCommand.Error()) || strings.Contains(errText, "this version of redhen does not know it")
 }
@@ -26,6 +27,7 @@ func isOtherStopError(errText string) bool {
 	return !isNewerFormatError(errText) && !isLogLostError(errText) && !isStateDamagedError(errText)
 }
 
+// findStoppedReplicas returns a detector for stopped replicas whose error text satisfies match.
 func findStoppedReplicas(match func(errText string) bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) []finding {
 		return s.findingsPerBox(func(sh raftnode.ShardStatus) (string, bool) {
@@ -34,7 +36,8 @@ func findStoppedReplicas(match func(errText string) bool) func(*ruleContext) []f
 	}
 }
 
-// findLostLogs tells of copies whose log is lost: of those that wait for a house to answer (alone), or of the others.
+// findLostLogs returns a detector for replicas that have lost their Raft log. If alone is set, the
+// detector reports those that must wait for an offline house. Otherwise it reports the others.
 func findLostLogs(alone bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) (list []finding) {
 		apart := slices.ContainsFunc(s.report.Spaces, func(sp Space) bool { return sp.Partitioned })
@@ -52,22 +55,23 @@ func findLostLogs(alone bool) func(*ruleContext) []finding {
 	}
 }
 
-// findSalvagedLogs tells of logs that nobody else had a copy of.
+// findSalvagedLogs reports Raft logs that had to be salvaged because no other box had a copy.
 func findSalvagedLogs(s *ruleContext) []finding {
 	return s.findingsPerBox(func(sh raftnode.ShardStatus) (string, bool) {
 		return "salvaged", sh.SalvagedLogs > 0 && sh.FailureReason == ""
 	})
 }
 
-// findDamagedJournals tells of damaged notes of what no other house has yet, until somebody gives them up.
+// findDamagedJournals reports damaged journals, which hold writes that no other house has yet. The
+// fault lasts until a user discards the journal.
 func findDamagedJournals(s *ruleContext) []finding {
 	return s.findingsPerBox(func(sh raftnode.ShardStatus) (string, bool) {
 		return "kept as " + sh.QuarantinedFile, sh.QuarantinedFile != "" && !isLossRecord(sh.QuarantinedFile)
 	})
 }
 
-// DescribeQuarantined says what became of damaged notes, and what is lost once they are given up. It names
-// files of the reader's own spaces alone.
+// DescribeQuarantined says what became of quarantined journals and catalog loss records, and what
+// is lost once they are discarded. It names only files in the spaces for which isOwn returns true.
 func DescribeQuarantined(tr *i18n.Translator, quarantined []raftnode.QuarantinedJournal, isOwn func(ident.ShardID) bool) string {
 	var losses, journals []raftnode.QuarantinedJournal
 	for _, d := range quarantined {
@@ -86,6 +90,8 @@ func DescribeQuarantined(tr *i18n.Translator, quarantined []raftnode.Quarantined
 	return describeCatalogLoss(tr, losses, isOwn) + " " + describeDamagedJournals(tr, journals, isOwn)
 }
 
+// describeDamagedJournals says how many writes were recovered from damaged journals and how many
+// were lost.
 func describeDamagedJournals(tr *i18n.Translator, quarantined []raftnode.QuarantinedJournal, isOwn func(ident.ShardID) bool) string {
 	read := 0
 	for _, d := range quarantined {
@@ -98,7 +104,8 @@ func describeDamagedJournals(tr *i18n.Translator, quarantined []raftnode.Quarant
 	return text + describeLostWrites(tr, quarantined, isOwn) + " " + tr.Translate("unsent.lost")
 }
 
-// findRepairedChunks tells of pieces of files; lists and logs have rows of their own.
+// findRepairedChunks reports chunks that were repaired. Repaired state files and Raft logs have
+// their own rules.
 func findRepairedChunks(s *ruleContext) (list []finding) {
 	for _, st := range s.BoxStatuses {
 		n := 0
@@ -117,6 +124,7 @@ func findRepairedChunks(s *ruleContext) (list []finding) {
 	return list
 }
 
+// repairedChunkCount returns how many of a replica's repairs were repairs of chunks.
 func repairedChunkCount(sh raftnode.ShardStatus) int {
 	return sh.Repairs - sh.StateRepairs - sh.LogRepairs
 }

@@ -5,16 +5,17 @@ import (
 	"time"
 )
 
-// CodeDeparted says that this box has parted from its circle, or was called stolen.
+// CodeDeparted means that this box has split from its circle or was declared stolen.
 const CodeDeparted FaultCode = "box-out"
 
-// Departure is what such a box knows.
+// Departure is what a box knows after it has split from its circle or was declared stolen.
 type Departure struct {
 	Since  time.Time
 	Stolen bool
 }
 
-// HasDeparted reports whether the report is that of such a box: nothing goes from it to other houses.
+// HasDeparted reports whether the reporting box has split from its circle or was declared stolen.
+// Such a box replicates nothing to other houses.
 func (r Report) HasDeparted() bool {
 	return slices.ContainsFunc(r.Faults, func(f Fault) bool { return f.Code == CodeDeparted })
 }
@@ -30,7 +31,9 @@ func findDeparture(s *ruleContext) []finding {
 	return []finding{f}
 }
 
-// withDepartureRule adds the row of a box that is out. Such a box knows nothing of the circle any more, and tells of itself alone.
+// withDepartureRule prepends the rule for a box that has departed from its circle. Such a box knows
+// nothing about the circle, so the function also makes all rules that are not about the local
+// machine skip it.
 func withDepartureRule(rules []faultRule) []faultRule {
 	local := slices.Concat(hardwareCriticalRules(), hardwareWarningRules(), hardwareInfoRules(), []faultRule{{code: CodeDiskFull}})
 	for i, r := range rules {

@@ -11,19 +11,23 @@ import (
 	"redhen/raftnode"
 )
 
-// Bounds of the rules.
+// Thresholds of the fault rules.
 const (
-	// maxClockSkew is how far clocks may be apart; an answer takes 2 s at most.
+	// maxClockSkew is the largest tolerated difference between clocks. A status reply takes at most
+	// 2 s, so its delay does not matter.
 	maxClockSkew = 2 * time.Minute
-	// startupGracePeriod is how long after a start missing bytes are not yet told: they are being counted.
+	// startupGracePeriod is how long after startup missing data is not reported, because it is
+	// still being counted.
 	startupGracePeriod = 5 * time.Minute
-	// A disk is full below DiskFullBytes, and nearly so below a tenth or lowDiskBytes, whatever is less.
+	// lowDiskBytes caps the threshold for a nearly full disk. A disk is full below DiskFullBytes of
+	// free space. It is nearly full below a tenth of its size or lowDiskBytes, whichever is less.
 	lowDiskBytes = 10 << 30
 )
 
-// singleFinding is the only finding, about pairs of names and texts.
+// singleFinding returns a list with one finding that has the given placeholder names and values.
 func singleFinding(pairs ...string) []finding { return []finding{newFinding(pairs...)} }
 
+// newFinding returns a finding with the given alternating placeholder names and values.
 func newFinding(pairs ...string) finding {
 	f := finding{args: map[string]string{}}
 	for i := 0; i+1 < len(pairs); i += 2 {
@@ -32,7 +36,8 @@ func newFinding(pairs ...string) finding {
 	return f
 }
 
-// boxFinding is a finding about a box: box, house, keeper, and further pairs.
+// boxFinding returns a finding about a box. It sets the placeholders box, house and keeper, and
+// those in pairs.
 func (s *ruleContext) boxFinding(id ident.BoxID, pairs ...string) finding {
 	b, ok := s.index.boxes[id]
 	if !ok {
@@ -45,7 +50,7 @@ func (s *ruleContext) boxFinding(id ident.BoxID, pairs ...string) finding {
 	return newFinding(append([]string{"box", b.Name, "house", s.index.houseName(b.House), "keeper", keeper}, pairs...)...)
 }
 
-// spacesWhere are the spaces of the report that a rule is about.
+// spacesWhere returns the spaces of the report that satisfy match.
 func (s *ruleContext) spacesWhere(match func(Space) bool) (list []Space) {
 	for _, sp := range s.report.Spaces {
 		if match(sp) {
@@ -57,7 +62,7 @@ func (s *ruleContext) spacesWhere(match func(Space) bool) (list []Space) {
 
 func (s *ruleContext) hasMultipleHouses() bool { return len(s.Circle.Houses) > 1 }
 
-// isIsolated reports whether this house reaches no other.
+// isIsolated reports whether the circle has other houses and none of them is reachable.
 func (s *ruleContext) isIsolated() bool {
 	return s.hasMultipleHouses() && len(s.index.offlineHouses()) == len(s.Circle.Houses)-1
 }
@@ -71,7 +76,8 @@ func findIsolation(s *ruleContext) []finding {
 	return []finding{f}
 }
 
-// latestOutageStart is when the last of the houses that are away went, zero while none is.
+// latestOutageStart returns when the most recent of the current house outages began. It returns the
+// zero time if no house is offline.
 func (s *ruleContext) latestOutageStart() (t time.Time) {
 	for _, h := range s.report.Houses {
 		if since := s.index.offlineSince(h); h.Connection.Kind == ConnOffline && since.After(t) {
@@ -81,6 +87,7 @@ func (s *ruleContext) latestOutageStart() (t time.Time) {
 	return t
 }
 
+// findOfflineHouses reports offline houses, except those that findLongOutages reports.
 func findOfflineHouses(s *ruleContext) (list []finding) {
 	for _, h := range s.report.Houses {
 		if _, long := s.longOutage(h); h.Connection.Kind != ConnOffline || long {
@@ -110,7 +117,8 @@ func findOfflineHouses(s *ruleContext) (list []finding) {
 	return list
 }
 
-// isMissingSinceSplit reports whether a box was to come along after a split, and has not been seen in the new circle.
+// isMissingSinceSplit reports whether a box was meant to move to this circle in a circle split but
+// has not been seen in it.
 func (s *ruleContext) isMissingSinceSplit(b Box) bool {
 	return s.index.boxes[b.ID].MovedInSplit && slices.ContainsFunc(s.index.members(ident.CircleShard), func(m raftnode.MemberStatus) bool {
 		return m.Box == b.ID && s.History.replicas[replicaKey{ident.CircleShard, m.Replica}].LastComplete == 0
@@ -128,7 +136,7 @@ func findTooFewHouses(s *ruleContext) []finding {
 	wanted := 0
 	for _, sp := range s.report.Spaces {
 		if sp.Lost || len(sp.UnwillingHouses)+len(sp.FullHouses) > 0 {
-			return nil // not even each house has a copy, and that is told
+			return nil // some house has no replica, which another rule reports
 		}
 		wanted = max(wanted, sp.WantedCopies)
 	}
@@ -151,6 +159,7 @@ func findPartitionedSpaces(s *ruleContext) []finding {
 	return nil
 }
 
+// findUnreplicatedWrites reports acknowledged writes that only one house has so far.
 func findUnreplicatedWrites(s *ruleContext) []finding {
 	list := s.spacesWhere(func(sp Space) bool { return sp.UnreplicatedWrites > 0 && !sp.FitsNoSecondHouse() && !sp.Lost })
 	if len(list) == 0 {
@@ -163,7 +172,8 @@ func findUnreplicatedWrites(s *ruleContext) []finding {
 	return singleFinding("spaces", s.Translator.Translate("of-is", "n", n, "spaces", listSpaceTitles(s.Translator, list)), "changes", s.Translator.FormatCount(n, "change"))
 }
 
-// findSyncingReplicas tells of copies that houses in reach do not have yet.
+// findSyncingReplicas reports replicas in reachable houses that are still incomplete or not yet
+// created.
 func findSyncingReplicas(s *ruleContext) []finding {
 	var where, details []string
 	list := s.spacesWhere(func(sp Space) bool {
@@ -176,7 +186,7 @@ func findSyncingReplicas(s *ruleContext) []finding {
 				continue
 			}
 			if begun = append(begun, l.House); l.Offline || l.EntriesBehind == 0 && !l.LacksChunks {
-				continue // it is told as a house that is away, or is only being compared
+				continue // reported as an offline house, or only being compared
 			}
 			syncing = true
 			if !slices.Contains(where, l.House) {
@@ -199,8 +209,8 @@ func findSyncingReplicas(s *ruleContext) []finding {
 	return []finding{f}
 }
 
-// findNonVotingReplicas tells of copies that are there and have no say yet. Those that are still
-// being made, or away, are told otherwise.
+// findNonVotingReplicas reports replicas that are complete but are not voters yet. Other rules
+// report the replicas that are offline or still being filled.
 func findNonVotingReplicas(s *ruleContext) []finding {
 	list := s.spacesWhere(func(sp Space) bool {
 		return sp.Known && sp.VotingHouses < sp.PlannedVotingHouses && len(sp.Lagging) == 0
@@ -211,6 +221,7 @@ func findNonVotingReplicas(s *ruleContext) []finding {
 	return singleFinding("spaces", listSpaceTitles(s.Translator, list))
 }
 
+// findUnknownReplication reports spaces for which no reachable box could describe the replicas.
 func findUnknownReplication(s *ruleContext) []finding {
 	if list := s.spacesWhere(func(sp Space) bool { return !sp.Known && !sp.Partitioned && !s.isReportedUnreachable(sp) }); len(list) > 0 && !s.isIsolated() {
 		return singleFinding("spaces", listSpaceTitles(s.Translator, list))
@@ -218,13 +229,15 @@ func findUnknownReplication(s *ruleContext) []finding {
 	return nil
 }
 
-// isReportedUnreachable reports whether it is told that no copy of a space is in reach.
+// isReportedUnreachable reports whether another rule already reports that no replica of the space
+// is reachable.
 func (s *ruleContext) isReportedUnreachable(sp Space) bool {
 	return sp.Lost || sp.LastHouse != "" && s.index.hosting[sp.ID].noneReachable
 }
 
-// missingData reports whether bytes of a space are at no house in reach. That none of them is complete
-// does not say so: each may lack something else. It shows when none gets anything any more.
+// missingData reports whether some data of a space is in no reachable house, and returns the
+// recorded stall. It is not enough that no house is complete, because each house may lack different
+// data. The data counts as missing only when no house makes progress any more.
 func (s *ruleContext) missingData(sp Space) (syncStall, bool) {
 	k, ok := s.History.stalls[sp.ID]
 	return k, ok && s.Now.Sub(s.Started) >= startupGracePeriod && s.Now.Sub(timeFromMillis(k.since)) >= stallReportDelay
@@ -284,10 +297,11 @@ func findPetitions(s *ruleContext) (list []finding) {
 	return list
 }
 
-// TheftDisplayPeriod is for how long pages mention a stolen box.
+// TheftDisplayPeriod is how long the web pages keep mentioning a stolen box.
 const TheftDisplayPeriod = 30 * 24 * time.Hour
 
-// findStolenBoxes says of a stolen box what whoever has it can do, and what is left to do.
+// findStolenBoxes reports recently stolen boxes. The message says what the thief can do and what
+// the users still have to do.
 func findStolenBoxes(s *ruleContext) (list []finding) {
 	for _, t := range s.Circle.Thefts {
 		if s.Now.Sub(t.Since) >= TheftDisplayPeriod {
@@ -302,7 +316,8 @@ func findStolenBoxes(s *ruleContext) (list []finding) {
 	return list
 }
 
-// findingsPerBox gathers, box by box, the spaces whose shard status obeys a rule.
+// findingsPerBox returns one finding for each box with shards that satisfy match. The finding lists
+// the affected spaces.
 func (s *ruleContext) findingsPerBox(match func(raftnode.ShardStatus) (detail string, ok bool)) (list []finding) {
 	for _, st := range s.BoxStatuses {
 		var details []string
@@ -326,6 +341,8 @@ func (s *ruleContext) findingsPerBox(match func(raftnode.ShardStatus) (detail st
 	return list
 }
 
+// findLowDiskSpace returns a detector for a full disk if full is set, and for a nearly full disk
+// otherwise.
 func findLowDiskSpace(full bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) []finding {
 		d := s.Disk
@@ -342,7 +359,7 @@ func findLowDiskSpace(full bool) func(*ruleContext) []finding {
 	}
 }
 
-// findClockSkew tells of boxes whose clock differs from most others'.
+// findClockSkew reports boxes whose clock differs from that of most other boxes.
 func findClockSkew(s *ruleContext) (list []finding) {
 	own := s.index.statuses[s.Self]
 	var skewed []ident.BoxID
@@ -354,7 +371,7 @@ func findClockSkew(s *ruleContext) (list []finding) {
 	add := func(box ident.BoxID, others string, by int64) {
 		list = append(list, s.boxFinding(box, "others", others, "by", s.Translator.FormatDuration(time.Duration(by)*time.Millisecond)))
 	}
-	if len(skewed) > 1 && len(skewed) == len(s.BoxStatuses)-1 { // then it is ours that is wrong
+	if len(skewed) > 1 && len(skewed) == len(s.BoxStatuses)-1 { // all others disagree, so the local clock is wrong
 		add(s.Self, s.Translator.Translate("the-others"), s.index.statuses[skewed[0]].Time-own.Time)
 		return list
 	}
@@ -364,6 +381,8 @@ func findClockSkew(s *ruleContext) (list []finding) {
 	return list
 }
 
+// findNoInternetReachableBox reports that offline houses may be unable to reconnect, because no box
+// is reachable from the internet.
 func findNoInternetReachableBox(s *ruleContext) []finding {
 	if away := s.index.offlineHouses(); !s.InternetReachable && len(away) > 0 {
 		return singleFinding("away", s.Translator.JoinList(away))
@@ -380,8 +399,9 @@ func findExpulsion(s *ruleContext) []finding {
 	return []finding{f}
 }
 
-// findSplitBrain tells of two sides that each went on alone; picked: when somebody said
-// which of them goes on.
+// findSplitBrain returns a detector for two sides of the circle that each continued independently.
+// If chosen is set, the detector fires after a user has chosen the side that continues. Otherwise
+// it fires before that.
 func findSplitBrain(chosen bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) []finding {
 		p := s.SplitBrain
@@ -395,7 +415,8 @@ func findSplitBrain(chosen bool) func(*ruleContext) []finding {
 	}
 }
 
-// findRejoinRequests tells of boxes that ask to come home: those that can, or those that are too old.
+// findRejoinRequests returns a detector for boxes that ask to rejoin. The argument selects those
+// that must be updated first or those that can rejoin as they are.
 func findRejoinRequests(tooOld bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) (list []finding) {
 		for _, r := range s.RejoinRequests {
@@ -410,8 +431,9 @@ func findRejoinRequests(tooOld bool) func(*ruleContext) []finding {
 	}
 }
 
-// UnconfirmedNeighbours are the boxes that this one reaches on its own network, though they are
-// said to stand in other houses, and nobody has answered for them yet.
+// UnconfirmedNeighbours returns the boxes that this box reaches on its local network although they
+// are registered in other houses. It omits those for which a keeper has confirmed that the houses
+// differ.
 func (f Facts) UnconfirmedNeighbours() (list []BoxFacts) {
 	var self BoxFacts
 	for _, b := range f.Circle.Boxes {
@@ -420,7 +442,7 @@ func (f Facts) UnconfirmedNeighbours() (list []BoxFacts) {
 		}
 	}
 	for _, b := range f.Circle.Boxes {
-		answered := slices.Contains(self.InOtherHouses, b.ID) || slices.Contains(b.InOtherHouses, self.ID) // by either keeper
+		answered := slices.Contains(self.InOtherHouses, b.ID) || slices.Contains(b.InOtherHouses, self.ID) // either keeper may confirm it
 		if b.House != self.House && slices.Contains(f.LANBoxes, b.ID) && !answered {
 			list = append(list, b)
 		}
@@ -428,6 +450,8 @@ func (f Facts) UnconfirmedNeighbours() (list []BoxFacts) {
 	return list
 }
 
+// findSameHouse reports boxes that seem to be in this house although they are registered in
+// another.
 func findSameHouse(s *ruleContext) (list []finding) {
 	for _, b := range s.UnconfirmedNeighbours() {
 		list = append(list, newFinding("box", b.Name, "house", s.index.houseName(b.House), "here", stringOr(s.report.House, s.Translator.Translate("reached.here")), "mine", stringOr(s.report.Box, s.Translator.Translate("this-box"))))

@@ -1,13 +1,17 @@
 package status
 
-// DiscoveryStatus says how far others than the circle's boxes help these to find each other.
+// DiscoveryStatus says to what extent computers outside the circle help its boxes to find each
+// other.
 type DiscoveryStatus struct {
-	// DHTAllowed: they may be asked while no house can be called; Asked: they are, now.
+	// DHTAllowed is set if public DHT peers may be used while no house is reachable from the
+	// internet. DHTInUse is set if they are currently used.
 	DHTAllowed bool `json:"allowed"`
 	DHTInUse   bool `json:"asked"`
-	// Relays are rented ones, allowed by whoever runs them, that pass on what nobody but the boxes can read.
+	// Relays lists the rented relays. Their operators have authorized the circle, and they forward
+	// traffic that only the boxes can read.
 	Relays []string `json:"relays,omitempty"`
-	// Description says the same; empty when there is nothing to say.
+	// Description presents the other fields as translated text. It is empty if there is nothing to
+	// report.
 	Description string `json:"words,omitempty"`
 }
 

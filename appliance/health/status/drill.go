@@ -7,19 +7,20 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// DrillResult is the last fire drill of the circle.
+// DrillResult is the result of the circle's most recent fire drill.
 type DrillResult struct {
 	Time      time.Time `json:"time"`
-	House     string    `json:"house"` // that played dead
-	StartedBy string    `json:"by"`    // the keeper who began it
+	House     string    `json:"house"` // the house that simulated its failure
+	StartedBy string    `json:"by"`    // the keeper who started the drill
 	Passed    bool      `json:"good"`
-	// Description says the same.
+	// Description presents the other fields as translated text.
 	Description string `json:"words"`
 }
 
-const eventDrill = "fire-drill" // house, by, good, boxes, kept, sig; written by package drill
+const eventDrill = "fire-drill" // attributes: house, by, good, boxes, kept, sig; written by package drill
 
-// lastDrill finds the last drill among the rows of the diary, the newest first.
+// lastDrill returns the most recent drill in the event log, or nil if there is none. The log must
+// be ordered newest first.
 func lastDrill(eventLog []circlestate.Event) *DrillResult {
 	e := newestEvent(eventLog, "", eventDrill)
 	if e == nil {
@@ -28,7 +29,7 @@ func lastDrill(eventLog []circlestate.Event) *DrillResult {
 	return &DrillResult{Time: timeFromMillis(e.Time), House: e.Attrs["house"], StartedBy: e.Attrs["by"], Passed: e.Attrs["good"] == "yes"}
 }
 
-// withDescription puts it into words.
+// withDescription returns a copy of d with Description filled in.
 func (d DrillResult) withDescription(tr *i18n.Translator, now time.Time) *DrillResult {
 	key := "drill.was.bad"
 	if d.Passed {

@@ -11,8 +11,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// The codes of rows that this package writes, and of those of the directory that
-// it looks for. They are stored and never change.
+// Codes of the events that this package writes, and of the circle state events that it looks for.
+// The codes are stored and never change. The comments list the attributes of each event.
 const (
 	eventHouseOffline     = "house-away"   // house, since
 	eventHouseOnline      = "house-back"   // house, since
@@ -33,24 +33,25 @@ const (
 	eventSpaceResumed = "space-goes-on"
 )
 
-// EventLine is one row of the diary, in words.
+// EventLine is one event of the event log, translated for display.
 type EventLine struct {
 	Time time.Time `json:"time"`
 	// Day is "Today", "Yesterday", "Tuesday" or "12 Nov".
 	Day string `json:"day"`
-	// House is the one that it is about; it may be empty.
+	// House names the house that the event concerns. It may be empty.
 	House       string `json:"house,omitempty"`
 	Description string `json:"what"`
-	// DataLoss says whether anything was lost; empty where nothing could be.
+	// DataLoss says whether any data was lost. It is empty for events that cannot involve a loss.
 	DataLoss string `json:"lost,omitempty"`
 }
 
-// EventLog returns the newest lines that everybody may read, at most limit, the newest first.
+// EventLog returns up to limit events that every user may read, newest first.
 func (m *Monitor) EventLog(tr *i18n.Translator, limit int) ([]EventLine, error) {
 	return m.EventLogFor("", tr, limit)
 }
 
-// EventLogFor is Diary with the lines that are for one person alone: those that name their files.
+// EventLogFor is like [Monitor.EventLog], but also returns the private events of reader. An event
+// is private if it names a user's files.
 func (m *Monitor) EventLogFor(reader ident.AccountID, tr *i18n.Translator, limit int) (lines []EventLine, err error) {
 	now := m.cfg.Now()
 	err = m.cfg.Node.ViewCircleState(func(v circlestate.View) error {
@@ -73,11 +74,12 @@ func (m *Monitor) EventLogFor(reader ident.AccountID, tr *i18n.Translator, limit
 	return lines, err
 }
 
-// takeoverWindow is how long after a takeover its spaces go on, one by one.
+// takeoverWindow is the period after a takeover in which the spaces of the circle resume, one by
+// one.
 const takeoverWindow = time.Hour
 
-// dropRedundantResumeEvents leaves out that spaces go on where it is said already that the circle does; rows
-// are the newest first.
+// dropRedundantResumeEvents removes the events about single spaces resuming if an event shortly
+// before them already says that the whole circle resumed. The log must be ordered newest first.
 func dropRedundantResumeEvents(eventLog []circlestate.Event) (list []circlestate.Event) {
 	for i, e := range eventLog {
 		isCircleResumed := func(older circlestate.Event) bool {
@@ -90,8 +92,8 @@ func dropRedundantResumeEvents(eventLog []circlestate.Event) (list []circlestate
 	return list
 }
 
-// withFullNames is a row in which people are called as their friends call them, as far as they
-// still have an account; it is stored with the names by which they log in.
+// withFullNames returns e with login names, which is how events store users, replaced by full
+// names. Users who have no account any more keep their login name.
 func withFullNames(v circlestate.View, e circlestate.Event) circlestate.Event {
 	var userAttrs []string
 	switch e.Type {
@@ -99,7 +101,7 @@ func withFullNames(v circlestate.View, e circlestate.Event) circlestate.Event {
 		userAttrs = []string{"name"}
 	case eventSpaceResumed:
 		userAttrs = []string{"space"}
-		if s, ok := v.SpaceByName(e.Attrs["space"]); ok && v.IsAlbum(s) { // its name is by chance, and its title not everybody's
+		if s, ok := v.SpaceByName(e.Attrs["space"]); ok && v.IsAlbum(s) { // an album's name is random and its title is private
 			owner, _ := v.Account(s.Owner)
 			e.Attrs = maps.Clone(e.Attrs)
 			e.Attrs["space"] = owner.Name
@@ -116,8 +118,8 @@ func withFullNames(v circlestate.View, e circlestate.Event) circlestate.Event {
 	return e
 }
 
-// DescribeEvent puts a row into words, "diary.CODE" and "diary.CODE.lost"; false for a row of a
-// newer version.
+// DescribeEvent translates an event using the messages "diary.CODE" and "diary.CODE.lost". It
+// returns false for an event from a newer release, which has no message.
 func DescribeEvent(tr *i18n.Translator, e circlestate.Event, now time.Time) (EventLine, bool) {
 	key := "diary." + e.Type
 	switch a := e.Attrs; {
@@ -149,7 +151,8 @@ func DescribeEvent(tr *i18n.Translator, e circlestate.Event, now time.Time) (Eve
 	return line, true
 }
 
-// eventMessageArgs are what the words of a row may name: what it is about, and what is made of that.
+// eventMessageArgs returns the placeholder names and values for the message of an event. They are
+// the attributes of the event and values formatted from them.
 func eventMessageArgs(tr *i18n.Translator, e circlestate.Event, now time.Time) (pairs []any) {
 	if r, ok := e.AsFileEvent(); ok {
 		return []any{"names", tr.FormatFileNames(r.Names, r.OmittedCount)}
@@ -174,13 +177,13 @@ func eventMessageArgs(tr *i18n.Translator, e circlestate.Event, now time.Time) (
 			pairs = append(pairs, k, v)
 		}
 	}
-	read, _ := strconv.ParseInt(a["bytes"], 10, 64) // a text that is no number counts as none
+	read, _ := strconv.ParseInt(a["bytes"], 10, 64) // an invalid number counts as zero
 	found := describeScrubFindings(tr, ScrubResult{BadChunks: parseCount(a["bad"]), BadStateFiles: parseCount(a["lists"]), Unrepaired: parseCount(a["left"])})
 	return append(pairs, "since", tr.FormatRelativeTime(since, now), "away", tr.FormatDuration(at.Sub(since)), "houses", tr.FormatCount(parseCount(a["houses"]), "house"),
 		"read", tr.FormatBytes(read), "found", found, "pause", tr.FormatDuration(time.Duration(parseCount(a["pause"]))*time.Hour))
 }
 
-// parseMillisOr reads a time in milliseconds, or takes the other.
+// parseMillisOr parses s as Unix milliseconds. It returns fallback if s is not a number.
 func parseMillisOr(s string, fallback time.Time) time.Time {
 	ms, err := strconv.ParseInt(s, 10, 64)
 	if err != nil {
@@ -190,6 +193,6 @@ func parseMillisOr(s string, fallback time.Time) time.Time {
 }
 
 func parseCount(s string) int {
-	n, _ := strconv.Atoi(s) // a text that is no number counts as none
+	n, _ := strconv.Atoi(s) // an invalid number counts as zero
 	return n
 }

@@ -62,11 +62,12 @@ func TestDescribeEvent_Golden(t *testing.T) {
 	}
 }
 
-// TestEventLog_RecordsEachEventOnce: whoever looks, and however often.
+// TestEventLog_RecordsEachEventOnce checks that an event is logged once, regardless of which box
+// polls and how often.
 func TestEventLog_RecordsEachEventOnce(t *testing.T) {
 	var eventLog []circlestate.Event // newest first
 	record := func(f Facts) (codes []string) {
-		for range 2 { // a second look, or that of the next box that leads
+		for range 2 { // a second poll, or a poll by the next leader
 			for _, e := range newEvents(BuildReport(f), eventLog, 2*time.Minute) {
 				e.Time = f.Now.UnixMilli()
 				eventLog = append([]circlestate.Event{e}, eventLog...)
@@ -99,6 +100,7 @@ func TestEventLog_RecordsEachEventOnce(t *testing.T) {
 	}
 }
 
+// makeFollowerLag makes the second replica trail the leader.
 func makeFollowerLag(s *raftnode.ShardStatus) { s.Members[1].EntriesBehind = 4 }
 
 func TestRecorder_WritesToCircleState(t *testing.T) {
@@ -137,7 +139,8 @@ func TestRecorder_WritesToCircleState(t *testing.T) {
 	}
 }
 
-// TestEventLog_ShowsTakeoverOnce: not again for each space; one that goes on long after is told.
+// TestEventLog_ShowsTakeoverOnce checks that a takeover is not shown again for each space. A space
+// that resumes much later is shown.
 func TestEventLog_ShowsTakeoverOnce(t *testing.T) {
 	event := func(what string, after time.Duration) circlestate.Event {
 		return circlestate.Event{Type: what, Time: testNoon.Add(after).UnixMilli()}

@@ -11,28 +11,32 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// PendingEviction is a copy that a box keeps against its keeper's word, until its notice is over.
+// PendingEviction describes a replica that a keeper has refused, and that the box keeps until the
+// notice period ends.
 type PendingEviction struct {
 	Box   ident.BoxID `json:"box"`
 	House string      `json:"house"`
-	// Until is the earliest end of the notice if nobody reads it meanwhile, by the clock of the box that reports; Days are
-	// left. Both are zero while no notice can run, since a box of the circle must be updated first.
+	// Until is the earliest end of the notice period if the owner does not read the notice before
+	// then, by the clock of the reporting box. DaysLeft is the number of days that remain. Both are
+	// zero while the notice period cannot run because a box of the circle must be updated first.
 	Until    time.Time `json:"until,omitzero"`
 	DaysLeft int       `json:"days,omitempty"`
-	// OutdatedHouses are the houses of those boxes, as far as they are known.
+	// OutdatedHouses lists the houses of the boxes that must be updated, as far as they are known.
 	OutdatedHouses []string `json:"waits,omitempty"`
-	// NoticeRead: the owner knows of it. Over: it stays only until another house has everything.
+	// NoticeRead is set if the owner has seen the notice. Expired is set if the notice period has
+	// ended and the replica stays only until another house has all data.
 	NoticeRead bool `json:"read,omitempty"`
 	Expired    bool `json:"over,omitempty"`
 }
 
-// noticePeriodDays is how long a notice lasts once it has begun.
+// noticePeriodDays is the length of a notice period once it has begun.
 const noticePeriodDays = circlestate.NoticePeriodHours / 24
 
-// minSafeHouses is how many willing houses must have everything before a refused copy goes without notice.
+// minSafeHouses is the number of willing houses that must have all data for a refused replica to be
+// removed without notice.
 const minSafeHouses = 2
 
-// DescribeDeadline says when the copy goes.
+// DescribeDeadline returns a translated phrase that says when the replica will be removed.
 func (g PendingEviction) DescribeDeadline(tr *i18n.Translator) string {
 	key := "going.when"
 	switch {
@@ -48,7 +52,7 @@ func (g PendingEviction) DescribeDeadline(tr *i18n.Translator) string {
 	return tr.Translate(key, "n", g.DaysLeft, "date", tr.FormatDate(g.Until))
 }
 
-// memberLogins returns the login names of those whom a space concerns.
+// memberLogins returns the login names of the owner and the members of a space.
 func memberLogins(v circlestate.View, s circlestate.Space) (logins []string) {
 	for _, m := range append([]circlestate.Member{{Account: s.Owner}}, s.Members...) {
 		if a, ok := v.Account(m.Account); ok && !a.Removed && s.DeletedAt == 0 {
@@ -58,7 +62,8 @@ func memberLogins(v circlestate.View, s circlestate.Space) (logins []string) {
 	return logins
 }
 
-// refusalsFingerprint sums up whom boxes refuse, and which notices have begun or were read.
+// refusalsFingerprint returns a string that changes whenever a box refuses a different set of
+// users, or an eviction notice begins or is read.
 func refusalsFingerprint(v circlestate.View) (sum string) {
 	for _, b := range v.Roster().Members() {
 		s := v.BoxSettings(b.ID)
@@ -69,7 +74,8 @@ func refusalsFingerprint(v circlestate.View) (sum string) {
 	return sum
 }
 
-// fillEvictions finds the copies of a space that are under notice. None is while enough willing houses have everything.
+// fillEvictions records in s the replicas that await eviction. There are none while enough willing
+// houses have all data.
 func (t *factIndex) fillEvictions(s *Space, sf SpaceFacts) {
 	h := t.hosting[sf.ID]
 	if s.Lost || h.noneReachable || len(withoutNames(s.Houses, s.UnwillingHouses)) >= min(minSafeHouses, sf.WantedCopies) {
@@ -102,7 +108,7 @@ func (t *factIndex) pendingEviction(b BoxFacts, sf SpaceFacts) PendingEviction {
 	return g
 }
 
-// LastEviction is the copy that goes last; zero when none is under notice.
+// LastEviction returns the pending eviction that ends last, or the zero value if there is none.
 func (s Space) LastEviction() (g PendingEviction) {
 	if len(s.Evictions) > 0 {
 		g = s.Evictions[len(s.Evictions)-1]
@@ -110,10 +116,12 @@ func (s Space) LastEviction() (g PendingEviction) {
 	return g
 }
 
-// HasMember reports whether the person of a login name owns the space, or is a member of it.
+// HasMember reports whether the user with the given login name is the owner or a member of the
+// space.
 func (s Space) HasMember(login string) bool { return slices.Contains(s.logins, login) }
 
-// PrivateTitleFor is the title that the person of a login name knows an album by; empty for whoever is not in it.
+// PrivateTitleFor returns the private title of an album for the user with the given login name. It
+// returns "" if the user is not a member.
 func (s Space) PrivateTitleFor(login string) string {
 	if !s.HasMember(login) {
 		return ""
@@ -121,7 +129,8 @@ func (s Space) PrivateTitleFor(login string) string {
 	return s.privateTitle
 }
 
-// DescribeEvictions says when each of the copies goes; those that go alike share a sentence.
+// DescribeEvictions says when each replica will be removed. Replicas with the same deadline share a
+// sentence.
 func DescribeEvictions(tr *i18n.Translator, list []PendingEviction) string {
 	var deadlines, sentences []string
 	houses := map[string][]string{}
@@ -140,7 +149,8 @@ func DescribeEvictions(tr *i18n.Translator, list []PendingEviction) string {
 	return strings.Join(sentences, " ")
 }
 
-// findEvictions tells of copies under notice; ending: of those after which none is left.
+// findEvictions returns a detector for pending evictions. If allEvicted is set, the detector
+// reports the spaces of which no replica will remain. Otherwise it reports the other spaces.
 func findEvictions(allEvicted bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) []finding {
 		return s.groupedFindings(func(sp Space, h spaceHosting) (variant string, pairs []string) {
@@ -160,7 +170,8 @@ func findEvictions(allEvicted bool) func(*ruleContext) []finding {
 	}
 }
 
-// evictionNote is the note of the calm line about copies under notice; empty where two houses stay.
+// evictionNote returns the summary note about pending evictions. It returns "" if there are none or
+// at least two houses keep the files.
 func (k Replication) evictionNote(tr *i18n.Translator) string {
 	switch {
 	case k.LastEviction.House == "" || len(k.StayingHouses) >= minSafeHouses:
@@ -173,7 +184,8 @@ func (k Replication) evictionNote(tr *i18n.Translator) string {
 	return tr.Translate("calm.going", "house", tr.JoinList(k.StayingHouses), "date", tr.FormatDate(k.LastEviction.Until))
 }
 
-// lastEvictionKey is the key of the calm line about files whose last copy is to go.
+// lastEvictionKey returns the message key of the summary for files whose last replica is to be
+// removed.
 func (k Replication) lastEvictionKey() string {
 	if k.LastEviction.DaysLeft > noticePeriodDays {
 		return "calm.ending.later"
@@ -181,14 +193,16 @@ func (k Replication) lastEvictionKey() string {
 	return "calm.ending"
 }
 
-// spacesOnlyWillingAt returns the spaces that are kept under notice alone once a house is out of the circle.
+// spacesOnlyWillingAt returns the spaces that would have only replicas awaiting eviction if the
+// given house left the circle.
 func (r Report) spacesOnlyWillingAt(house string) []Space {
 	return slices.DeleteFunc(slices.Clone(r.Spaces), func(sp Space) bool {
 		return len(sp.Evictions) == 0 || !slices.Equal(r.hosting[sp.ID].willing, []string{house})
 	})
 }
 
-// describeOnlyWillingHouse is a sentence about them, with a space before it; empty where there are none.
+// describeOnlyWillingHouse returns a sentence about the spaces from spacesOnlyWillingAt, preceded
+// by a blank. It returns "" if there are none.
 func (r Report) describeOnlyWillingHouse(tr *i18n.Translator, house string) string {
 	list := r.spacesOnlyWillingAt(house)
 	if len(list) == 0 {

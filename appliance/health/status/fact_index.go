@@ -10,7 +10,7 @@ import (
 	"redhen/raftnode"
 )
 
-// factIndex is the facts, sorted by what the report asks.
+// factIndex indexes [Facts] by box and by shard, for the lookups that building a report needs.
 type factIndex struct {
 	facts       Facts
 	houseOf     map[ident.BoxID]ident.HouseID
@@ -47,7 +47,8 @@ func (t *factIndex) houseName(id ident.HouseID) string {
 	return t.facts.Translator.Translate("unnamed-house")
 }
 
-// connectionTo says how a box is reached: the link tells how, the beats tell whether.
+// connectionTo returns the connection to a box. The heartbeats determine whether the box is
+// reachable, and the link determines how.
 func (t *factIndex) connectionTo(box ident.BoxID) Connection {
 	if box == t.facts.Self {
 		return t.withDescription(Connection{Kind: ConnLocal})
@@ -82,7 +83,7 @@ func (t *factIndex) withDescription(r Connection) Connection {
 	return r
 }
 
-// lastSeen is when anybody that answered heard the box last.
+// lastSeen returns when any of the boxes that answered last heard from the given box.
 func (t *factIndex) lastSeen(box ident.BoxID) time.Time {
 	var last int64
 	for _, st := range t.facts.BoxStatuses {
@@ -98,7 +99,8 @@ func (t *factIndex) lastSeen(box ident.BoxID) time.Time {
 	return timeFromMillis(last)
 }
 
-// buildHouses lists the houses, this one first, then by name.
+// buildHouses returns the status of all houses. The local house comes first, and the others are
+// sorted by name.
 func (t *factIndex) buildHouses(spaces []Space) []House {
 	var list []House
 	for _, h := range t.facts.Circle.Houses {
@@ -138,7 +140,8 @@ func (t *factIndex) buildHouses(spaces []Space) []House {
 	return list
 }
 
-// isBetterConnection orders ways by how good they are; of two silent ones the later silence.
+// isBetterConnection reports whether a is a better connection than b. Of two connections of the
+// same kind, such as two offline ones, the one that changed later is better.
 func isBetterConnection(a, b Connection) bool {
 	order := []ConnectionKind{ConnLocal, ConnDirect, ConnRelayed, ConnHeartbeatOnly, ConnOffline}
 	if a.Kind == b.Kind {
@@ -147,7 +150,7 @@ func isBetterConnection(a, b Connection) bool {
 	return slices.Index(order, a.Kind) < slices.Index(order, b.Kind)
 }
 
-// buildSpaces tells of each space what the box that leads it knows.
+// buildSpaces returns the status of each space, based on what its leader knows.
 func (t *factIndex) buildSpaces() []Space {
 	t.lagging, t.hosting = map[ident.ShardID][]LaggingReplica{}, map[ident.ShardID]spaceHosting{}
 	var list []Space
@@ -185,11 +188,11 @@ func (t *factIndex) buildSpaces() []Space {
 	return list
 }
 
-// addReplica adds one copy to what is known of a space.
+// addReplica adds one replica to the status of a space.
 func (t *factIndex) addReplica(s *Space, m raftnode.MemberStatus) {
 	b, ok := t.boxes[m.Box]
 	if !ok {
-		return // it is about to be given up
+		return // the box has left, so the replica is about to be removed
 	}
 	house := t.houseName(b.House)
 	switch {
@@ -205,8 +208,8 @@ func (t *factIndex) addReplica(s *Space, m raftnode.MemberStatus) {
 	}
 }
 
-// countVotingHouses counts the houses with a voter, and how many there are to be: each of
-// two, else an odd number of at most five.
+// countVotingHouses returns the number of houses with a voter and the number that there should be.
+// With up to two houses, each should vote. With more, the planned number is odd and at most five.
 func (t *factIndex) countVotingHouses(leader raftnode.ShardStatus) (current, planned int) {
 	voting, all := map[ident.HouseID]bool{}, map[ident.HouseID]bool{}
 	for _, m := range leader.Members {
@@ -226,7 +229,8 @@ func (t *factIndex) countVotingHouses(leader raftnode.ShardStatus) (current, pla
 	return current, planned
 }
 
-// leaderStatus finds the status of the box that leads the shard now.
+// leaderStatus returns the shard status of the current leader. If several boxes claim to lead, the
+// highest term wins.
 func (t *factIndex) leaderStatus(id ident.ShardID) (found raftnode.ShardStatus, ok bool) {
 	for _, st := range t.facts.BoxStatuses {
 		for _, sh := range st.Shards {
@@ -238,7 +242,8 @@ func (t *factIndex) leaderStatus(id ident.ShardID) (found raftnode.ShardStatus, 
 	return found, ok
 }
 
-// journaledWrites counts the writes to a space that boxes in reach acknowledged alone.
+// journaledWrites counts the writes to a space that reachable boxes have acknowledged but not
+// replicated.
 func (t *factIndex) journaledWrites(id ident.ShardID) (n int) {
 	for _, st := range t.facts.BoxStatuses {
 		n += t.shardStatus(st.Box, id).JournaledWrites
@@ -246,7 +251,7 @@ func (t *factIndex) journaledWrites(id ident.ShardID) (n int) {
 	return n
 }
 
-// offlineHouses are the names of the houses that are not in reach.
+// offlineHouses returns the sorted names of the unreachable houses.
 func (t *factIndex) offlineHouses() (names []string) {
 	for _, h := range t.facts.Circle.Houses {
 		if !slices.ContainsFunc(t.facts.Circle.Boxes, func(b BoxFacts) bool {
@@ -259,6 +264,7 @@ func (t *factIndex) offlineHouses() (names []string) {
 	return names
 }
 
+// timeFromMillis converts Unix milliseconds to a time. It maps 0 to the zero time.
 func timeFromMillis(ms int64) time.Time {
 	if ms == 0 {
 		return time.Time{}

@@ -17,179 +17,198 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// Translatable is something said elsewhere, in any language.
+// Translatable is a message from another package that can be rendered in any language.
 type Translatable interface {
 	Translate(*i18n.Translator) string
 }
 
-// Facts is all that a Report is made of: what was seen at one moment.
+// Facts holds everything that was observed at one moment. It is the only input of a [Report].
 type Facts struct {
-	Translator *i18n.Translator // what the report is written in; nil: English
-	Now        time.Time        // its location is that of all times in words
-	Started    time.Time        // of the program on this box
+	Translator *i18n.Translator // the language of the report; nil means English
+	Now        time.Time        // its location is the time zone of all formatted times
+	Started    time.Time        // when the program started on this box
 	Self       ident.BoxID
 	Circle     CircleFacts
-	// BoxStatuses is what boxes know of themselves; boxes that did not answer are missing.
+	// BoxStatuses holds the status that each box reported about itself. Boxes that did not answer
+	// are missing.
 	BoxStatuses []raftnode.Status
-	// Links is how this box reaches the others; boxes that are not in it count by their beats.
+	// Links describes the connections from this box to the others. For a box without an entry, only
+	// its heartbeats count.
 	Links []p2p.Link
-	// InternetReachable says that some box of the circle can be reached from the internet.
+	// InternetReachable is set if some box of the circle is reachable from the internet.
 	InternetReachable bool
-	// DHTAllowed: strangers may help boxes to find each other; DHTInUse: they do now.
+	// DHTAllowed is set if boxes may use public DHT peers to find each other. DHTInUse is set if
+	// they currently do.
 	DHTAllowed, DHTInUse bool
-	// Relays are those that belong to no circle and through which this box is reached.
+	// Relays lists the rented relays through which this box is reachable. They belong to no circle.
 	Relays []addrbook.RentedRelay
-	// Reachability is what this box knows of its own way out and in, Walls what others said of
-	// theirs; both may be missing.
+	// Reachability is what this box knows about its own inbound and outbound connectivity.
+	// Obstacles is what the other boxes reported about theirs. Both may be unset.
 	Reachability p2p.Reachability
 	Obstacles    map[ident.BoxID]addrbook.Obstacle
 	Disk         DiskSpace
-	// FreeBytes is for how many more bytes boxes have room; they are asked while something is not everywhere.
+	// FreeBytes is the free space of each box. Boxes are asked for it only while some data is not
+	// fully replicated.
 	FreeBytes map[ident.BoxID]int64
-	// Allowances is the room of people, Lacks where copies find none.
+	// Allowances holds the quota of each user. Shortages lists the boxes that have no space for a
+	// replica.
 	Allowances map[ident.AccountID]raftnode.UserQuota
 	Shortages  []placement.CapacityShortage
-	// LostFiles are the paths of the files whose bytes the only box of a circle has lost.
+	// LostFiles lists the paths of the files whose content was lost by the only box of a circle.
 	LostFiles map[ident.ShardID][]string
-	// Hardware is the machine that this box runs on.
+	// Hardware describes the machine that this box runs on.
 	Hardware Hardware
-	// CardProblems are about the card with settings.
+	// CardProblems lists the problems with the settings on the SD card.
 	CardProblems []Translatable
-	// RepairedStateFiles are the small files of this box that were put right at its start.
+	// RepairedStateFiles lists the state files of this box that were repaired at startup.
 	RepairedStateFiles []string
 	Wifi               Wifi
-	// PublicName is the name by which the circle is opened from everywhere, nil when it has none.
+	// PublicName describes the domain name under which the circle is reachable from the internet.
+	// It is nil if the circle has none.
 	PublicName *PublicName
-	// SecretsExposed is set while a box that is out still knows the circle's secret or certificate keys.
+	// SecretsExposed is set while a box that has left the circle still knows the circle's secret or
+	// certificate keys.
 	SecretsExposed bool
-	// Departure says that this box has parted, or was called stolen; nil: it is in the circle.
+	// Departure is set if this box has split from the circle or was declared stolen. It is nil
+	// while the box is a member.
 	Departure *Departure
-	// Expulsion says that this box was given up by the others, nil when it was not.
+	// Expulsion is set if the other boxes declared this box lost and removed it. Otherwise it is
+	// nil.
 	Expulsion *Expulsion
-	// SplitBrain says that another side of the circle went on alone, as this one did; nil: none.
+	// SplitBrain is set if both this side and another side of the circle took over independently.
+	// Otherwise it is nil.
 	SplitBrain *SplitBrain
-	// RejoinRequests are boxes that were given up and ask here to come home.
+	// RejoinRequests lists the removed boxes that are asking this box to let them rejoin.
 	RejoinRequests []RejoinRequest
-	// Tickets are the invites for boxes that were made here.
+	// Tickets lists the invitations for new boxes that this box issued.
 	Tickets []pair.IssuedTicket
-	// LANBoxes are the boxes that this one reaches on its own network.
+	// LANBoxes lists the boxes that this box reaches on its local network.
 	LANBoxes []ident.BoxID
-	// History is how spaces were kept until now.
+	// History is the replication history of the spaces up to this moment.
 	History History
 }
 
-// Expulsion is what a box knows that was given up.
+// Expulsion is what a box knows after the circle has declared it lost and removed it.
 type Expulsion struct {
 	Since      time.Time
-	Box, House string // where somebody can let it in again
-	TooOld     bool   // this box is to be updated before that
+	Box, House string // where a keeper can readmit this box
+	TooOld     bool   // this box must be updated before it can rejoin
 }
 
-// SplitBrain is two sides of a circle that each went on alone.
+// SplitBrain describes two sides of a circle that each took over and continued independently.
 type SplitBrain struct {
 	Since               time.Time
-	ThisSide, OtherSide []string // houses
-	ChosenHouse         string   // a house of the side that goes on; empty: nobody picked yet
+	ThisSide, OtherSide []string // house names
+	ChosenHouse         string   // a house of the side that continues; empty until one is chosen
 }
 
-// RejoinRequest is a box that was given up and is back.
+// RejoinRequest describes a box that was declared lost and is asking to rejoin.
 type RejoinRequest struct {
 	Box, House string
 	Since      time.Time
-	TooOld     bool // it is to be updated before it comes home
+	TooOld     bool // the box must be updated before it can rejoin
 }
 
-// CircleFacts is what the directory says, without what is secret.
+// CircleFacts is the part of the circle state that a report needs. It contains no secrets.
 type CircleFacts struct {
-	ID             ident.CircleID // by which others know it
+	ID             ident.CircleID // identifies the circle to others
 	Name           string
-	Houses         []HouseFacts    // those with active boxes
-	Boxes          []BoxFacts      // active ones
-	Spaces         []SpaceFacts    // the circle's own records first
-	SplitOffSpaces []SplitOffSpace // those that stayed with the other side of a parting
+	Houses         []HouseFacts    // houses that have active boxes
+	Boxes          []BoxFacts      // active boxes
+	Spaces         []SpaceFacts    // the circle state shard comes first
+	SplitOffSpaces []SplitOffSpace // spaces that stayed with the other side of a circle split
 	Petitions      []Petition
-	Thefts         []Theft      // boxes that were marked as stolen
-	LastDrill      *DrillResult // the last one; nil: none
-	// OfflineSince is when a house went away that the diary knows to be away, by its name.
+	Thefts         []Theft      // boxes that were declared stolen
+	LastDrill      *DrillResult // the most recent drill, or nil
+	// OfflineSince maps the name of each house that the event log records as offline to the start
+	// of its outage.
 	OfflineSince map[string]time.Time
 }
 
-// HouseFacts names a house.
+// HouseFacts identifies a house.
 type HouseFacts struct {
 	ID   ident.HouseID
 	Name string
 }
 
-// BoxFacts is one active box.
+// BoxFacts describes one active box.
 type BoxFacts struct {
 	ID          ident.BoxID
 	Name        string
 	House       ident.HouseID
-	Keeper      string // full name, or login name
-	QuotaBytes  int64  // bytes for the circle; 0: no limit
-	FormatLevel uint64 // the level of formats that it has told; 0: none yet
-	Outdated    bool   // it keeps the circle from a level that another box reads
-	// InOtherHouses are boxes that are near, and yet stand in another house by its keeper's word.
+	Keeper      string // full name, or else login name
+	QuotaBytes  int64  // space offered to the circle; 0 means no limit
+	FormatLevel uint64 // the newest level that the box says it reads; 0 if it has not said
+	Outdated    bool   // the box keeps the circle below a format level that another box reads
+	// InOtherHouses lists the boxes that are on the same network as this box but, according to its
+	// keeper, in another house.
 	InOtherHouses []ident.BoxID
-	RefusedUsers  []ident.AccountID // whose files its keeper does not keep
+	RefusedUsers  []ident.AccountID // users whose files the keeper refuses to store
 	Leaving       bool
-	// MovedInSplit is set for a box that was named when this circle split from another.
+	// MovedInSplit is set for a box that was named as a member when this circle split from another.
 	MovedInSplit bool
-	// EvictionNotices are those for Refuses; none while no notice can run.
+	// EvictionNotices holds the eviction notices for RefusedUsers. It is empty while notice periods
+	// cannot run.
 	EvictionNotices map[ident.AccountID]circlestate.EvictionNotice
 }
 
-// SpaceFacts is one space.
+// SpaceFacts describes one space.
 type SpaceFacts struct {
 	ID           ident.ShardID
-	Name         string // empty for the circle's own records
-	Title        string // empty: made of the owner, or of the name
-	OwnerName    string // what friends call whose own files these are
-	WantedCopies int    // wanted
-	// AlbumOwner is what friends call the owner of an album. That has no Title here: a report is everybody's.
+	Name         string // empty for the circle state shard
+	Title        string // if empty, derived from the owner or the name
+	OwnerName    string // the owner's display name, for a personal space
+	WantedCopies int
+	// AlbumOwner is the display name of the owner if the space is an album. An album has no Title
+	// here, because every user can read a report.
 	AlbumOwner string
-	// IsSite tells a website. It goes by its name, since its title may be for its makers alone.
+	// IsSite is set for a website. A report refers to a website by its name, because its title may
+	// be private to its authors.
 	IsSite bool
 
-	OwnerID            ident.AccountID        // that owns it
-	PlacedOn           []ident.BoxID          // where the circle wants its copies; boxes that are gone may be among them
-	MayHaveLostReplica bool                   // a box that is gone may have had one
-	Loss               *circlestate.LostSpace // nil unless the circle has noted that no box has it
-	Logins             []string               // the login names of its owner and members
-	PrivateTitle       string                 // the title of an album or a site, for those people alone
+	OwnerID            ident.AccountID        // the account that owns the space
+	PlacedOn           []ident.BoxID          // the boxes in the placement; may include removed boxes
+	MayHaveLostReplica bool                   // a removed box may have held a replica
+	Loss               *circlestate.LostSpace // nil unless the circle has recorded that no box has the space
+	Logins             []string               // login names of the owner and the members
+	PrivateTitle       string                 // the title of an album or site, shown only to Logins
 }
 
-// Theft is a box that was marked as stolen.
+// Theft describes a box that was declared stolen.
 type Theft struct {
 	Box, House string
-	Since      time.Time // by the clock of the box where a keeper said so
+	Since      time.Time // by the clock of the box where a keeper declared it
 }
 
-// Petition is a box that is said to be gone, while further keepers must agree.
+// Petition is a request to declare a box lost or stolen that still needs the signatures of more
+// keepers.
 type Petition struct {
 	ID               ident.BoxID `json:"id"`
 	Box              string      `json:"box"`
 	House            string      `json:"house"`
-	Stolen           bool        `json:"stolen,omitempty"`      // it is said to be stolen
-	Replacement      string      `json:"replacement,omitempty"` // name of the box that takes its place
+	Stolen           bool        `json:"stolen,omitempty"`      // the box is to be declared stolen
+	Replacement      string      `json:"replacement,omitempty"` // the name of the box that replaces it
 	SignaturesNeeded int         `json:"needs"`
 	Since            time.Time   `json:"since"`
-	SignedBy         []string    `json:"by"`    // the keepers who said so
-	PendingSigners   []User      `json:"asked"` // those who can say so, too
+	SignedBy         []string    `json:"by"`    // the keepers who have signed
+	PendingSigners   []User      `json:"asked"` // the keepers who can still sign
 }
 
-// User is somebody of the circle, as friends call them.
+// User identifies a user of the circle by account ID and display name.
 type User struct {
 	ID   ident.AccountID `json:"id"`
 	Name string          `json:"name"`
 }
 
-// DiskSpace is the room where this box keeps everything. The zero value is not known.
+// DiskSpace is the capacity and free space, in bytes, of the file system that holds this box's
+// data. The zero value means unknown.
 type DiskSpace struct{ Total, Free int64 }
 
-// circleStateCopies is in how many houses the circle's own records must be.
+// circleStateCopies is the number of houses that must hold the circle state.
 const circleStateCopies = 3
 
+// readSpace extracts the facts about one space from the circle state. The map names holds the
+// display name of each account.
 func readSpace(v circlestate.View, s circlestate.Space, names map[ident.AccountID]string) SpaceFacts {
 	f := SpaceFacts{ID: s.ID, Name: s.Name, Title: s.Title, WantedCopies: s.WantedCopies(), OwnerID: s.Owner}
 	if owner, _ := v.Account(s.Owner); owner.Space == s.ID {
@@ -205,14 +224,14 @@ func readSpace(v circlestate.View, s circlestate.Space, names map[ident.AccountI
 	for _, replica := range p.Replicas {
 		f.PlacedOn = append(f.PlacedOn, replica.Box)
 	}
-	moved := int(p.NextReplicaID) > len(p.Replicas)+1 // some number was given up
+	moved := int(p.NextReplicaID) > len(p.Replicas)+1 // some replica ID was abandoned
 	f.MayHaveLostReplica = slices.ContainsFunc(r.Boxes(), func(b roster.Box) bool {
 		return !r.IsActive(b.ID) && (moved || slices.Contains(f.PlacedOn, b.ID))
 	})
 	return f
 }
 
-// ReadCircle takes from the directory what a report needs.
+// ReadCircle extracts what a report needs from the circle state.
 func ReadCircle(v circlestate.View) (CircleFacts, error) {
 	r := v.Roster()
 	if r == nil {
@@ -233,7 +252,7 @@ func ReadCircle(v circlestate.View) (CircleFacts, error) {
 	for _, s := range v.Spaces() {
 		if houses := otherSideHouses(v, s.ID); len(houses) > 0 {
 			c.SplitOffSpaces = append(c.SplitOffSpaces, SplitOffSpace{readSpace(v, s, names), houses})
-		} else if sf := readSpace(v, s, names); sf.Loss == nil || len(sf.Logins) > 0 { // else nobody misses it
+		} else if sf := readSpace(v, s, names); sf.Loss == nil || len(sf.Logins) > 0 { // skip a lost space that has no users
 			c.Spaces = append(c.Spaces, sf)
 		}
 	}
@@ -253,6 +272,8 @@ func ReadCircle(v circlestate.View) (CircleFacts, error) {
 	return c, v.Err()
 }
 
+// readPetition converts a petition to remove a box. It returns false for other petitions and for
+// those that cannot succeed.
 func readPetition(v circlestate.View, p circlestate.Petition, names map[ident.AccountID]string) (Petition, bool) {
 	r := v.Roster()
 	body, err := p.Change.RemoveBody()
@@ -261,7 +282,7 @@ func readPetition(v circlestate.View, p circlestate.Petition, names map[ident.Ac
 	}
 	signed, missing, err := r.MergeSignatures(p.Change)
 	if err != nil {
-		return Petition{}, false // it can no longer succeed
+		return Petition{}, false // the petition can no longer succeed
 	}
 	lost, _ := r.Box(body.Box)
 	replacement, _ := r.Box(body.Replacement)

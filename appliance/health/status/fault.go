@@ -7,26 +7,26 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// FaultCode names a kind of fault. The texts are shown by --json and never change.
+// FaultCode identifies a kind of fault. The string values appear in --json output and never change.
 type FaultCode string
 
-// Severity says how grave a fault is.
+// Severity says how serious a fault is.
 type Severity int
 
-// The weights.
+// The severities.
 const (
-	SeverityInfo     Severity = iota // good to know; everything may still be safe
-	SeverityWarning                  // not everything is as wanted
-	SeverityCritical                 // something could be lost, or is
+	SeverityInfo     Severity = iota // worth knowing; all data may still be safe
+	SeverityWarning                  // something is not in the desired state
+	SeverityCritical                 // data is lost or could be lost
 )
 
-// String returns one word.
+// String returns the one-word name of the severity.
 func (s Severity) String() string { return [...]string{"note", "care", "danger"}[s] }
 
-// MarshalText writes the word.
+// MarshalText encodes the severity as its name.
 func (s Severity) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// UnmarshalText reads the word; an unknown one is Care.
+// UnmarshalText decodes a severity from its name. An unknown name yields SeverityWarning.
 func (s *Severity) UnmarshalText(b []byte) error {
 	*s = SeverityWarning
 	for _, known := range []Severity{SeverityInfo, SeverityWarning, SeverityCritical} {
@@ -37,60 +37,62 @@ func (s *Severity) UnmarshalText(b []byte) error {
 	return nil
 }
 
-// Fault is something that is not as it should be, in the words of people.
+// Fault is a detected problem, described in translated, non-technical sentences.
 type Fault struct {
 	Code     FaultCode `json:"code"`
 	Severity Severity  `json:"weight"`
 	Since    time.Time `json:"since,omitzero"`
-	// Description happened.
+	// Description says what happened.
 	Description string `json:"what"`
-	// DataLoss says whether anything is lost.
+	// DataLoss says whether any data is lost.
 	DataLoss string `json:"lost"`
-	// SelfHealing says what heals by itself.
+	// SelfHealing says what will be repaired automatically.
 	SelfHealing string `json:"heals"`
-	// Action is the one thing to do.
+	// Action is the single step that the user should take.
 	Action string `json:"do"`
 	// Help says who can help.
 	Help string `json:"help"`
-	// Spaces names those whose people it concerns, keepers or not.
+	// Spaces names the affected spaces. Their users see the fault even if they are not keepers.
 	Spaces []string `json:"spaces,omitempty"`
-	logins []string // the login names of their owners and members
-	// Details are for a helper; they may use any word.
+	logins []string // login names of the owners and members of Spaces
+	// Details holds diagnostics for a technical helper. They may use technical terms.
 	Details []string `json:"details,omitempty"`
 }
 
-// affectsUser reports whether the fault is about a space that the person of a login name owns, or is a member of.
+// affectsUser reports whether the fault concerns a space of which the user with the given login
+// name is the owner or a member.
 func (f Fault) affectsUser(login string) bool {
 	return slices.Contains(f.Spaces, login) || slices.Contains(f.logins, login)
 }
 
-// faultRule is one kind of fault, and how it is found. Its words are "fault.CODE.what" and so
-// on; {name} in them stands for what find says of it.
+// faultRule defines one kind of fault and how to detect it. Its messages have the keys
+// "fault.CODE.what" and so on. The findings that find returns supply the values for their {name}
+// placeholders.
 type faultRule struct {
 	code     FaultCode
 	severity Severity
 	find     func(*ruleContext) []finding
 }
 
-// finding is one fault that was found.
+// finding is one occurrence of a fault, before it is translated.
 type finding struct {
 	args    map[string]string
 	since   time.Time
 	details []string
 	spaces  []string
 	logins  []string
-	variant string // where "fault.CODE.PART.VARIANT" has words, those are said
+	variant string // selects the message "fault.CODE.PART.VARIANT" if that exists
 }
 
-// ruleContext is what the rows look at.
+// ruleContext is the input of the fault rules: the facts, their index and the report so far.
 type ruleContext struct {
 	Facts
 	index  *factIndex
 	report *Report
 }
 
-// FaultCatalog returns every fault that redhen knows, the gravest first. Its sentences have
-// {names} where those of a real one say what it is about.
+// FaultCatalog returns one fault of every kind that redhen can detect, most severe first. The
+// sentences still contain the {name} placeholders that a real fault has filled in.
 func FaultCatalog(tr *i18n.Translator) []Fault {
 	var list []Fault
 	for _, r := range faultRules() {
@@ -99,6 +101,7 @@ func FaultCatalog(tr *i18n.Translator) []Fault {
 	return list
 }
 
+// findFaults runs all fault rules and returns the faults, most severe first.
 func findFaults(s *ruleContext) []Fault {
 	faults := []Fault{}
 	for _, r := range faultRules() {
@@ -113,6 +116,7 @@ func findFaults(s *ruleContext) []Fault {
 	return faults
 }
 
+// toFault translates a finding of this rule into a fault.
 func (r faultRule) toFault(tr *i18n.Translator, f finding) Fault {
 	var pairs []any
 	for k, v := range f.args {

@@ -15,7 +15,7 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// testNoon is the moment of most tests: a Thursday.
+// testNoon is the current time in most tests. It is noon on a Thursday.
 var testNoon = time.Date(2026, 11, 12, 12, 0, 0, 0, time.UTC)
 
 const adaShard = ident.ShardID(77)
@@ -32,7 +32,7 @@ func boxKey(n int) ident.Key {
 
 func houseID(n int) ident.HouseID { return ident.HouseID(fmt.Sprintf("%016x", n)) }
 
-// healthyFacts is n houses with a box each, seen from box 1, where nothing is wrong.
+// healthyFacts returns the facts of n healthy houses with one box each, as box 1 sees them.
 func healthyFacts(n int) Facts {
 	f := Facts{Now: testNoon, Started: testNoon.Add(-time.Hour), Self: boxID(1), InternetReachable: true,
 		Circle: CircleFacts{Name: "Riverside", Spaces: []SpaceFacts{{ID: ident.CircleShard, WantedCopies: 3}, {ID: adaShard, Name: "ada", WantedCopies: 3}}}}
@@ -63,7 +63,7 @@ func healthyFacts(n int) Facts {
 	return f
 }
 
-// withOfflineBox takes box n out of reach since two hours.
+// withOfflineBox changes f so that box n has been offline for two hours.
 func withOfflineBox(f Facts, n int) Facts {
 	f.BoxStatuses[0].Boxes[n-2] = raftnode.BoxStatus{Box: boxID(n), LastSeen: testNoon.Add(-2 * time.Hour).UnixMilli()}
 	f.Links[n-2] = p2p.Link{Box: boxID(n), State: p2p.LinkDown, Since: testNoon.Add(-2 * time.Hour)}
@@ -79,7 +79,7 @@ func withOfflineBox(f Facts, n int) Facts {
 	return f
 }
 
-// fakeNode is a directory in memory, box 1 of which asks.
+// fakeNode implements [Node] for box 1 with an in-memory circle state.
 type fakeNode struct {
 	machine  circlestate.StateMachine
 	state    *kv.Layer

@@ -6,10 +6,11 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// FormatRelativeTime tells a moment in English; see words.Words.
+// FormatRelativeTime formats a time relative to now in English; see
+// [i18n.Translator.FormatRelativeTime].
 func FormatRelativeTime(t, now time.Time) string { return i18n.English().FormatRelativeTime(t, now) }
 
-// FormatBytes tells an amount of room in English: "4.2 GB".
+// FormatBytes formats a byte count in English, such as "4.2 GB".
 func FormatBytes(n int64) string { return i18n.English().FormatBytes(n) }
 
 func describeConnection(tr *i18n.Translator, r Connection, now time.Time) string {
@@ -29,6 +30,7 @@ func describeConnection(tr *i18n.Translator, r Connection, now time.Time) string
 	return tr.Translate("reached.not-since", "since", tr.FormatRelativeTime(r.Since, now))
 }
 
+// stringOr returns s, or fallback if s is empty.
 func stringOr(s, fallback string) string {
 	if s == "" {
 		return fallback
@@ -36,7 +38,7 @@ func stringOr(s, fallback string) string {
 	return s
 }
 
-// defaultSpaceTitle names a space that has no title of its own.
+// defaultSpaceTitle returns the translated title for a space that has no title of its own.
 func defaultSpaceTitle(tr *i18n.Translator, name string) string {
 	if name == "" {
 		return tr.Translate("space.records")
@@ -44,7 +46,7 @@ func defaultSpaceTitle(tr *i18n.Translator, name string) string {
 	return tr.Translate("space.files", "name", name)
 }
 
-// listSpaceTitles names several spaces; a long list is cut.
+// listSpaceTitles lists the titles of several spaces. It abbreviates a long list.
 func listSpaceTitles(tr *i18n.Translator, spaces []Space) string {
 	var titles []string
 	for _, s := range spaces {
@@ -53,7 +55,8 @@ func listSpaceTitles(tr *i18n.Translator, spaces []Space) string {
 	return abbreviatedList(tr, titles, "space")
 }
 
-// abbreviatedList names three things at most, and counts the rest.
+// abbreviatedList lists up to three distinct names. Of a longer list it gives the first two and
+// counts the rest, using noun.
 func abbreviatedList(tr *i18n.Translator, names []string, noun string) string {
 	if names = uniqueNames(names); len(names) > 3 {
 		names = append(names[:2:2], tr.FormatCount(len(names)-2, noun))
@@ -61,7 +64,8 @@ func abbreviatedList(tr *i18n.Translator, names []string, noun string) string {
 	return tr.JoinList(names)
 }
 
-// uniqueNames returns each name once: the albums of a person share theirs.
+// uniqueNames removes duplicates from names and keeps the order. Duplicates occur because all
+// albums of a user have the same title in a report.
 func uniqueNames(names []string) (list []string) {
 	seen := map[string]bool{}
 	for _, name := range names {
@@ -72,6 +76,7 @@ func uniqueNames(names []string) (list []string) {
 	return list
 }
 
+// describeSpace describes the replication status of a space in translated sentences.
 func describeSpace(tr *i18n.Translator, s Space) string {
 	title := i18n.Capitalize(s.Title)
 	switch {

@@ -11,62 +11,62 @@ import (
 	"redhen/board/disk"
 )
 
-// Bounds of the rules about the machine.
+// Thresholds of the hardware fault rules.
 const (
-	overheatMilliCelsius = 85_000   // thousandths of a degree: processors slow down about there
-	wornLifePercent      = 90       // per cent of a disk's planned life
-	minBetterDiskBytes   = 16 << 30 // bytes: what a disk must have to be a better place
+	overheatMilliCelsius = 85_000   // processors start to throttle at about this temperature
+	wornLifePercent      = 90       // share of a disk's rated life
+	minBetterDiskBytes   = 16 << 30 // size that a disk needs to be suggested instead
 )
 
-// Hardware is the machine that a box runs on. The zero value is not known.
+// Hardware describes the machine that a box runs on. The zero value means that nothing is known.
 type Hardware struct {
 	Board     board.Report
-	Volume    disk.Volume // that holds the state directory
-	HasVolume bool        // Volume is known
+	Volume    disk.Volume // the volume that holds the state directory
+	HasVolume bool        // whether Volume is valid
 }
 
-// ReadHardware reads the machine from a file system rooted at /; dir is the state
-// directory, as an absolute path.
+// ReadHardware reads the hardware information from fsys, which must be rooted at /. The argument
+// dir is the absolute path of the state directory.
 func ReadHardware(fsys fs.FS, dir string) Hardware {
 	h := Hardware{Board: board.Read(fsys)}
 	v, err := disk.VolumeOf(fsys, dir)
-	h.Volume, h.HasVolume = v, err == nil // in memory or on the network there is no disk to tell of
+	h.Volume, h.HasVolume = v, err == nil // a memory or network file system has no disk
 	return h
 }
 
-// Wifi is the Wi-Fi that a box sends by, and how it stands there.
+// Wifi describes the Wi-Fi network that a box uses and the state of the connection.
 type Wifi struct {
-	Network       string // empty: none, or a cable is better
-	Signal        int    // hundredths of dBm
-	JoinError     string // why the Wi-Fi is not joined, as package wifi names it; empty when all is well
-	FailedNetwork string // that Wi-Fi
+	Network       string // empty if there is none or Ethernet is preferred
+	Signal        int    // in hundredths of a dBm
+	JoinError     string // package wifi's code for why joining failed; empty if it did not
+	FailedNetwork string // the network that could not be joined
 }
 
-// MachineInfo is what a report says of the machine that this box runs on. What is not known
-// is left out.
+// MachineInfo is the hardware section of a report. Unknown values are omitted.
 type MachineInfo struct {
 	Kind      string    `json:"kind"` // "pi4", "pc", "virtual", …
 	Model     string    `json:"model,omitempty"`
-	Celsius   float64   `json:"celsius,omitempty"` // of the processor
-	Power     string    `json:"power,omitempty"`   // "good", "low", "was low"
-	Throttled bool      `json:"slowed,omitempty"`  // the processor is held back now
-	Clock     string    `json:"clock,omitempty"`   // driver of the clock chip; none: it forgets the time without power
-	Disk      *DiskInfo `json:"disk,omitempty"`    // that holds what the box keeps
+	Celsius   float64   `json:"celsius,omitempty"` // processor temperature
+	Power     string    `json:"power,omitempty"`   // "good", "low" or "was low"
+	Throttled bool      `json:"slowed,omitempty"`  // the processor is being throttled
+	Clock     string    `json:"clock,omitempty"`   // real-time clock driver; empty if the time is lost without power
+	Disk      *DiskInfo `json:"disk,omitempty"`    // the disk that holds the box's data
 }
 
-// DiskInfo is the disk that holds what a box keeps.
+// DiskInfo describes the disk that holds the data of a box.
 type DiskInfo struct {
 	Name             string `json:"name"`
 	Kind             string `json:"kind"` // "card", "usb", "nvme", …
 	Model            string `json:"model,omitempty"`
 	Size             int64  `json:"size"`
 	ReadOnly         bool   `json:"readOnly,omitempty"`
-	WearPercent      *int   `json:"worn,omitempty"`    // per cent of its planned life
-	FailedCommands   int64  `json:"failed,omitempty"`  // commands that failed since the start
-	FilesystemErrors int64  `json:"errors,omitempty"`  // of the file system, since it was checked last
-	BytesWritten     int64  `json:"written,omitempty"` // bytes, since the file system was made
+	WearPercent      *int   `json:"worn,omitempty"`    // percentage of its rated life that is used up
+	FailedCommands   int64  `json:"failed,omitempty"`  // commands that failed since startup
+	FilesystemErrors int64  `json:"errors,omitempty"`  // file system errors since the last check
+	BytesWritten     int64  `json:"written,omitempty"` // bytes written since the file system was created
 }
 
+// machineInfo converts h to the hardware section of a report.
 func (h Hardware) machineInfo() MachineInfo {
 	b := h.Board
 	m := MachineInfo{Kind: b.Kind.String(), Model: b.Model, Throttled: b.Throttle.Throttled, Clock: b.Clock.RTCDriver}
@@ -94,7 +94,7 @@ func (h Hardware) machineInfo() MachineInfo {
 	return m
 }
 
-// diskKindName is what people call a disk.
+// diskKindName returns the translated everyday name for a kind of disk.
 func diskKindName(tr *i18n.Translator, k disk.Kind) string {
 	switch k {
 	case disk.SDCard:
@@ -107,7 +107,7 @@ func diskKindName(tr *i18n.Translator, k disk.Kind) string {
 	return tr.Translate("disk.disk")
 }
 
-// diskFinding is a finding about the disk of this box.
+// diskFinding returns a single finding about the disk of this box.
 func (s *ruleContext) diskFinding(pairs ...string) []finding {
 	d := s.Hardware.Volume.Disk
 	return []finding{s.boxFinding(s.Self, append([]string{"disk", diskKindName(s.Translator, d.Kind)}, pairs...)...)}
@@ -128,8 +128,8 @@ func findWornDisk(s *ruleContext) []finding {
 	return s.diskFinding()
 }
 
-// findDiskErrors tells of faults that the file system has met. Failed commands do not
-// count: most USB disks refuse some when they are plugged in.
+// findDiskErrors reports errors that the file system has recorded. Failed disk commands do not
+// count, because most USB disks reject a few commands when they are plugged in.
 func findDiskErrors(s *ruleContext) []finding {
 	v := s.Hardware.Volume
 	if n := v.Health.Errors; s.Hardware.HasVolume && n > 0 {
@@ -152,6 +152,8 @@ func findOverheating(s *ruleContext) []finding {
 	return []finding{s.boxFinding(s.Self, "degrees", degrees)}
 }
 
+// findUnderVoltage returns a detector for under-voltage. If now is set, the detector reports
+// current under-voltage. Otherwise it reports under-voltage that has ended.
 func findUnderVoltage(now bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) []finding {
 		p := s.Hardware.Board.Power
@@ -162,7 +164,7 @@ func findUnderVoltage(now bool) func(*ruleContext) []finding {
 	}
 }
 
-// findUnsetClock tells of a clock that cannot be right, whoever is in reach.
+// findUnsetClock reports a clock that shows an impossibly early time. The check needs no other box.
 func findUnsetClock(s *ruleContext) []finding {
 	if s.Now.Unix() >= clock.MinValidUnixTime {
 		return nil
@@ -170,7 +172,8 @@ func findUnsetClock(s *ruleContext) []finding {
 	return []finding{s.boxFinding(s.Self, "date", s.Translator.FormatLongDate(s.Now))}
 }
 
-// findBetterDisk tells of a disk that would last longer than the card.
+// findBetterDisk reports an attached disk that would last longer than the SD card or USB stick in
+// use.
 func findBetterDisk(s *ruleContext) []finding {
 	h := s.Hardware
 	if !h.HasVolume || h.Volume.Disk.Kind != disk.SDCard && h.Volume.Disk.Kind != disk.USBStick {
@@ -190,7 +193,8 @@ func findWifiJoinError(s *ruleContext) []finding {
 	return []finding{s.boxFinding(s.Self, "trouble", s.Translator.Translate("wifi.trouble."+s.Wifi.JoinError, "name", s.Wifi.FailedNetwork))}
 }
 
-// weakSignalThreshold is in hundredths of dBm: below it Wi-Fi loses much of what it sends.
+// weakSignalThreshold is the signal strength, in hundredths of a dBm, below which Wi-Fi loses many
+// packets.
 const weakSignalThreshold = -8000
 
 func findWeakWifi(s *ruleContext) []finding {
@@ -214,10 +218,11 @@ func findRepairedStateFiles(s *ruleContext) []finding {
 	return []finding{s.boxFinding(s.Self)}
 }
 
-// hardwareMaxAge is how old what was read of the machine may be.
+// hardwareMaxAge is how long a hardware reading stays cached.
 const hardwareMaxAge = 15 * time.Second
 
-// cachedHardware reads the machine, seldom: on some Raspberry Pis each reading is logged.
+// cachedHardware returns the hardware information and rereads it only when the cached reading has
+// expired. The cache exists because some Raspberry Pis log every reading.
 func (m *Monitor) cachedHardware(now time.Time) Hardware {
 	m.hardwareMu.Lock()
 	defer m.hardwareMu.Unlock()

@@ -1,7 +1,7 @@
 package status
 
-// hardwareCriticalRules, hardwareWarningRules and hardwareInfoRules are the rows of the table about the
-// machine that this box runs on.
+// hardwareCriticalRules returns the critical fault rules for the machine that this box runs on. The
+// two functions below return the rules of the other severities.
 func hardwareCriticalRules() []faultRule {
 	return []faultRule{
 		{code: CodeDiskReadOnly, severity: SeverityCritical, find: findReadOnlyDisk},

@@ -13,7 +13,8 @@ import (
 	"redhen/board/disk"
 )
 
-// factsOnBoard is three houses, seen from a box on a board of boardtest.
+// factsOnBoard returns the facts of three healthy houses, seen from a box that runs on the named
+// fake board of package boardtest.
 func factsOnBoard(name, dir string, change func(fstest.MapFS)) Facts {
 	tree := boardtest.NewFS(name)
 	change(tree)
@@ -24,12 +25,12 @@ func factsOnBoard(name, dir string, change func(fstest.MapFS)) Facts {
 
 func leaveUnchanged(fstest.MapFS) {}
 
-// fixedMessage is a sentence about the card, the same in every language.
+// fixedMessage is a message about the SD card that is the same in every language.
 type fixedMessage string
 
 func (c fixedMessage) Translate(*i18n.Translator) string { return string(c) }
 
-// hardwareScenarios makes each fault of the machine happen.
+// hardwareScenarios returns facts that trigger each hardware fault, by fault code.
 func hardwareScenarios() map[FaultCode]Facts {
 	hot, low, wasLow, unset, card, worn := healthyFacts(3), healthyFacts(3), healthyFacts(3), healthyFacts(3), healthyFacts(3), healthyFacts(3)
 	hot.Hardware.Board = board.Report{Temperature: board.Temperature{Known: true, MilliCelsius: 86_200}}
@@ -53,7 +54,7 @@ func hardwareScenarios() map[FaultCode]Facts {
 	}
 }
 
-// hardwareFaultCodes are the faults of the machine in a report.
+// hardwareFaultCodes returns the codes of the hardware faults in the report for f.
 func hardwareFaultCodes(f Facts) (list []string) {
 	machine := hardwareScenarios()
 	for _, x := range BuildReport(f).Faults {
@@ -64,7 +65,7 @@ func hardwareFaultCodes(f Facts) (list []string) {
 	return list
 }
 
-// Boards that are well have no faults; and those that are not, just theirs.
+// Healthy boards have no faults, and faulty boards have the expected ones.
 func TestHardware_ReportsExpectedFaultsPerBoard(t *testing.T) {
 	for _, c := range []struct{ board, dir, want string }{
 		{"pi4", "/perm/redhen", ""},
@@ -72,7 +73,7 @@ func TestHardware_ReportsExpectedFaultsPerBoard(t *testing.T) {
 		{"vm", "/perm/redhen", ""},
 		{"zero2w", "/perm/redhen", "disk-read-only"},
 		{"pi3", "/perm/redhen", "disk-faults"},
-		{"pc", "/tmp/redhen", ""}, // in memory
+		{"pc", "/tmp/redhen", ""}, // a memory file system
 	} {
 		got := strings.Join(hardwareFaultCodes(factsOnBoard(c.board, c.dir, leaveUnchanged)), " ")
 		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
@@ -101,7 +102,7 @@ func TestHardware_Thresholds(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
-	f := healthyFacts(3) // slowed down for want of power is not heat
+	f := healthyFacts(3) // throttling caused by under-voltage is not overheating
 	f.Hardware.Board.Throttle = board.Throttle{Known: true, Throttled: true}
 	if got := hardwareFaultCodes(f); len(got) != 0 {
 		t.Errorf("got %q", got)
@@ -124,7 +125,7 @@ func TestHardware_ReportJSON(t *testing.T) {
 	}
 }
 
-// The machine is read seldom, and again after a while.
+// The monitor caches the hardware information and rereads it when it has expired.
 func TestMonitor_CachesHardware(t *testing.T) {
 	c, now, reads := newFakeNode(t), testNoon, 0
 	m, err := New(Config{Box: boxID(1), Node: c, Now: func() time.Time { return now }, ReportMaxAge: time.Nanosecond,

@@ -15,61 +15,67 @@ import (
 	"redhen/raftnode"
 )
 
-// History is what a box remembers of how spaces are kept: when each house had everything last.
-// It lets a box that was restarted, or is cut off, say what it knew. The zero value knows
-// nothing. It is never changed: see after.
+// History is what a box remembers about the replication of spaces, chiefly when each house last had
+// all data. It lets a box that has restarted or is partitioned report what it knew before. The zero
+// value is an empty history. A History is immutable: the advance method returns a new one.
 type History struct {
 	replicas        map[replicaKey]replicaHistory
-	unreplicated    map[shardBoxKey]int          // acknowledged writes that only one box has; not stored
-	leaderlessSince map[ident.ShardID]int64      // since when no leader answers, in milliseconds; not stored
-	stalls          map[ident.ShardID]syncStall  // not stored
-	syncStarts      map[ident.BoxID]syncBaseline // not stored
+	unreplicated    map[shardBoxKey]int          // acknowledged writes that only one box has; not persisted
+	leaderlessSince map[ident.ShardID]int64      // Unix milliseconds since which no leader has answered; not persisted
+	stalls          map[ident.ShardID]syncStall  // not persisted
+	syncStarts      map[ident.BoxID]syncBaseline // not persisted
 }
 
-// replicaKey names one copy of a space: a number is never given twice, so a house with a new
-// disk begins at nothing.
+// replicaKey identifies one replica of a space. Replica IDs are never reused, so a house with a new
+// disk starts without history.
 type replicaKey struct {
 	Shard   ident.ShardID
 	Replica ident.ReplicaID
 }
 
+// replicaHistory is the history of one replica.
 type replicaHistory struct {
 	House         ident.HouseID
-	LastComplete  int64 // when it had everything last, in milliseconds
-	StillComplete bool  // it had when somebody could tell last
-	// targetIndex is the leader's applied index when the copy was last seen to trail it. It is not stored.
+	LastComplete  int64 // when the replica last had all data, in Unix milliseconds
+	StillComplete bool  // it had all data when that could last be checked
+	// targetIndex is the leader's applied index when the replica was last seen to trail the leader.
+	// It is not persisted.
 	targetIndex uint64
 }
 
-// shardBoxKey names the writes that one box accepted for one space.
+// shardBoxKey identifies the writes that one box accepted for one space.
 type shardBoxKey struct {
 	shard ident.ShardID
 	box   ident.BoxID
 }
 
-// syncStall is a space of which every house in reach lacks something, while nothing moves.
+// syncStall records that every reachable house lacks some data of a space and that none is making
+// progress.
 type syncStall struct {
 	since          int64
 	applied, bytes uint64
-	allReachable   bool // are in reach
+	allReachable   bool // every house is reachable
 }
 
-// isDataLost reports whether what they lack will not come.
+// isDataLost reports whether the missing data must be considered lost.
 func (s syncStall) isDataLost(now time.Time) bool {
 	return s.allReachable && now.Sub(timeFromMillis(s.since)) >= stallLossTimeout
 }
 
-// syncBaseline is how a box is being filled: what it had when that was seen first.
+// syncBaseline is the starting point for measuring how fast a box is filled: when the box was first
+// seen syncing, in Unix milliseconds, and how many bytes it had then.
 type syncBaseline struct{ since, bytes int64 }
 
-// stallLossTimeout is how long nothing may move before what every house lacks is lost: a box asks all
-// others for it every few seconds.
+// stallLossTimeout is how long a stall must last before the data that every house lacks counts as
+// lost. A box requests missing data from all other boxes every few seconds.
 const stallLossTimeout = 10 * time.Minute
 
-// stallReportDelay is when it is first told: the slowest line has brought a chunk by then.
+// stallReportDelay is how long a stall must last before it is first reported. Even the slowest
+// uplink transfers a chunk in that time.
 const stallReportDelay = 90 * time.Second
 
-// advance is the past once f was seen. It is pure, and the same for facts seen twice.
+// advance returns the history after observing f. It is a pure function, and observing the same
+// facts twice gives the same result.
 func (p History) advance(f Facts, t *factIndex) History {
 	next := History{map[replicaKey]replicaHistory{}, p.countUnreplicated(f, t), map[ident.ShardID]int64{}, map[ident.ShardID]syncStall{}, map[ident.BoxID]syncBaseline{}}
 	old := map[ident.ShardID][]replicaKey{}
@@ -107,7 +113,7 @@ func (p History) advance(f Facts, t *factIndex) History {
 	return next
 }
 
-// recordLeaderView notes what the box that leads a space knows of its copies.
+// recordLeaderView records what the leader of a space knows about its replicas.
 func (p History) recordLeaderView(f Facts, t *factIndex, leader raftnode.ShardStatus) {
 	complete, members := map[ident.HouseID]bool{}, map[ident.ReplicaID]bool{}
 	for _, m := range leader.Members {
@@ -128,21 +134,22 @@ func (p History) recordLeaderView(f Facts, t *factIndex, leader raftnode.ShardSt
 	if len(complete) < 2 {
 		return
 	}
-	for k := range p.replicas { // what was in other houses before is no matter any more
+	for k := range p.replicas { // two houses are complete, so former replicas no longer matter
 		if k.Shard == leader.Shard && !members[k.Replica] {
 			delete(p.replicas, k)
 		}
 	}
 }
 
-// isKeepingUp reports whether a copy lacks only entries that are in flight: it has all bytes, and all
-// entries that the leader had at the previous look. Under steady writes no look finds it complete.
+// isKeepingUp reports whether a replica lacks only entries that are in flight. Such a replica has
+// all chunks, and all entries that the leader had at the previous poll. Under steady writes no poll
+// would find it complete.
 func (c replicaHistory) isKeepingUp(m raftnode.MemberStatus, applied uint64) bool {
 	return c.StillComplete && m.ProgressKnown && !m.MissingChunks && applied >= c.targetIndex+m.EntriesBehind
 }
 
-// countUnreplicated counts the writes that each box acknowledged alone. A box that does not answer is
-// assumed to have what it reported last.
+// countUnreplicated counts the writes that each box has acknowledged but not replicated. A box that
+// does not answer keeps the count that it reported last.
 func (p History) countUnreplicated(f Facts, t *factIndex) map[shardBoxKey]int {
 	next := map[shardBoxKey]int{}
 	for key, n := range p.unreplicated {
@@ -161,7 +168,8 @@ func (p History) countUnreplicated(f Facts, t *factIndex) map[shardBoxKey]int {
 	return next
 }
 
-// recordLeaderless notes, while nobody leads a space, which copies in reach are still as they were.
+// recordLeaderless records which reachable replicas of a space are still complete while the space
+// has no leader.
 func (p History) recordLeaderless(f Facts, shard ident.ShardID) {
 	for _, st := range f.BoxStatuses {
 		for _, sh := range st.Shards {
@@ -174,7 +182,8 @@ func (p History) recordLeaderless(f Facts, shard ident.ShardID) {
 	}
 }
 
-// detectStall tells of a space of which every house in reach lacks bytes, one that has room among them.
+// detectStall reports whether every reachable replica of a space lacks chunks while at least one of
+// them has free space for them.
 func detectStall(f Facts, t *factIndex, leader raftnode.ShardStatus) (s syncStall, ok bool) {
 	s = syncStall{since: f.Now.UnixMilli(), applied: leader.Applied, allReachable: len(t.offlineHouses()) == 0}
 	for _, m := range leader.Members {
@@ -191,7 +200,7 @@ func detectStall(f Facts, t *factIndex, leader raftnode.ShardStatus) (s syncStal
 	return s, ok
 }
 
-// hasPendingTransfers reports whether a box lacks something, or has what others lack.
+// hasPendingTransfers reports whether a box lacks chunks, or has writes that other boxes lack.
 func hasPendingTransfers(st raftnode.Status) bool {
 	return slices.ContainsFunc(st.Shards, func(sh raftnode.ShardStatus) bool { return sh.MissingChunks || sh.JournaledWrites > 0 })
 }
@@ -205,7 +214,7 @@ func lacksChunks(st raftnode.Status) bool {
 	return false
 }
 
-// historyFile is the file of a Past.
+// historyFile is the on-disk format of a [History].
 type historyFile struct {
 	Replicas    []storedReplica         `cbor:"1,keyasint"`
 	LegacyFresh map[ident.ShardID]int64 `cbor:"2,keyasint,omitempty"` // written by earlier releases, and ignored
@@ -219,9 +228,10 @@ type storedReplica struct {
 	StillComplete bool            `cbor:"5,keyasint,omitempty"`
 }
 
-const maxHistoryFileBytes = 8 << 20 // bytes: some 100,000 copies
+const maxHistoryFileBytes = 8 << 20 // enough for about 100,000 replicas
 
-// loadHistory reads what write wrote; without a file nothing is known.
+// loadHistory loads a history that was saved to path. It returns an empty history if the file does
+// not exist.
 func loadHistory(path string) (p History, err error) {
 	b, err := atomicfile.ReadWithBackup(path, maxHistoryFileBytes)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -252,7 +262,8 @@ func (p History) save(path string) error {
 	return nil
 }
 
-// hasDifferentReplicas reports whether a copy is whole here for the first time, or is forgotten.
+// hasDifferentReplicas reports whether the two histories cover different replicas, because a
+// replica was seen complete for the first time or was forgotten.
 func (p History) hasDifferentReplicas(old History) bool {
 	return !maps.EqualFunc(p.replicas, old.replicas, func(replicaHistory, replicaHistory) bool { return true })
 }

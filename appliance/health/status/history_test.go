@@ -10,7 +10,8 @@ import (
 	"redhen/provision/atomicfile"
 )
 
-// simulateHours has a box look every hour, and returns what it remembers then.
+// simulateHours simulates one poll per hour for the given number of hours. It returns the resulting
+// history and the facts at the end.
 func simulateHours(p History, f Facts, hours int) (History, Facts) {
 	for range hours {
 		f.Now = f.Now.Add(time.Hour)
@@ -23,7 +24,8 @@ func simulateHours(p History, f Facts, hours int) (History, Facts) {
 	return p, f
 }
 
-// An offline house does not count. The line stays calm for a week, and then turns red.
+// An offline house does not count as a backup. The safety level stays uncertain for a week and then
+// becomes critical.
 func TestSummary_OfflineHouseBecomesCriticalAfterAWeek(t *testing.T) {
 	_, f := simulateHours(History{}, healthyFacts(2), 1)
 	history, now := f.History, f.Now
@@ -42,8 +44,9 @@ func TestSummary_OfflineHouseBecomesCriticalAfterAWeek(t *testing.T) {
 	}
 }
 
-// TestSummary_ReportsLossOnlyAfterStall: bytes that every house lacks are lost once nothing moves any more,
-// and not while a copy is on its way or a house is silent.
+// TestSummary_ReportsLossOnlyAfterStall checks that data that every house lacks counts as lost once
+// no house makes progress. The data does not count as lost while a transfer is running or a house
+// is offline.
 func TestSummary_ReportsLossOnlyAfterStall(t *testing.T) {
 	lacking := func() Facts {
 		f := healthyFacts(2)
@@ -57,7 +60,7 @@ func TestSummary_ReportsLossOnlyAfterStall(t *testing.T) {
 		t.Errorf("nobody has it: %+v, %+v", BuildReport(f).Summary, visible)
 	}
 	var history History
-	if history, f = simulateHours(History{}, lacking(), 1); len(BuildReport(f).VisibleFaults(true)) != 1 { // too few houses
+	if history, f = simulateHours(History{}, lacking(), 1); len(BuildReport(f).VisibleFaults(true)) != 1 { // the one fault is "too few houses"
 		t.Errorf("a moment without it is told: %+v", BuildReport(f).VisibleFaults(true))
 	}
 	f.BoxStatuses[1].ChunkBytes += 1000
@@ -69,7 +72,8 @@ func TestSummary_ReportsLossOnlyAfterStall(t *testing.T) {
 	}
 }
 
-// TestHistory_NewDiskStartsEmpty: a house counts by its copy, not by its name.
+// TestHistory_NewDiskStartsEmpty checks that the history belongs to a replica and not to the name
+// of its house.
 func TestHistory_NewDiskStartsEmpty(t *testing.T) {
 	history, f := simulateHours(History{}, healthyFacts(2), 1)
 	for s := range f.BoxStatuses[0].Shards {
@@ -80,7 +84,8 @@ func TestHistory_NewDiskStartsEmpty(t *testing.T) {
 	}
 }
 
-// TestMonitor_HistorySurvivesRestart, and begins without the file where it is damaged.
+// TestMonitor_HistorySurvivesRestart checks that the monitor saves and reloads its history, and
+// that it starts with an empty history if the file is corrupt.
 func TestMonitor_HistorySurvivesRestart(t *testing.T) {
 	c, now, file := newFakeNode(t), testNoon, filepath.Join(t.TempDir(), "copies")
 	start := func() *Monitor {
@@ -128,7 +133,8 @@ func TestMonitor_HistorySurvivesRestart(t *testing.T) {
 	}
 }
 
-// TestReport_RemainingHouseKeepsSpaceCount: while the other one is off and nobody leads, it has what it had.
+// TestReport_RemainingHouseKeepsSpaceCount checks that the remaining house keeps its count of
+// complete spaces while the other house is offline and there is no leader.
 func TestReport_RemainingHouseKeepsSpaceCount(t *testing.T) {
 	_, f := simulateHours(History{}, healthyFacts(2), 1)
 	f = withOfflineBox(f, 2)
@@ -141,7 +147,8 @@ func TestReport_RemainingHouseKeepsSpaceCount(t *testing.T) {
 	}
 }
 
-// Under steady writes no look finds a follower complete. It counts as long as it keeps up.
+// Under steady writes no poll finds a follower complete. The follower counts as a backup as long as
+// it keeps up.
 func TestSummary_CountsFollowerOnlyWhileItKeepsUp(t *testing.T) {
 	history, f := simulateHours(History{}, healthyFacts(2), 1)
 	leader := &f.BoxStatuses[0].Shards[1]
@@ -159,7 +166,8 @@ func TestSummary_CountsFollowerOnlyWhileItKeepsUp(t *testing.T) {
 	}
 }
 
-// Writes that only one house has are named to their owner, and are remembered when it goes offline.
+// Writes that only one house has are named to their owner, and are remembered when that house goes
+// offline.
 func TestSummary_NamesUnreplicatedWrites(t *testing.T) {
 	f := healthyFacts(3)
 	f.BoxStatuses[0].Shards[1].JournaledWrites, f.BoxStatuses[0].Shards[1].UnsentNames = 1, []string{"tax.pdf"}
@@ -174,7 +182,7 @@ func TestSummary_NamesUnreplicatedWrites(t *testing.T) {
 	}
 }
 
-// No fault says "Nothing is lost" while a house cannot be asked.
+// No fault says "Nothing is lost" while a house is unreachable.
 func TestFaults_PromiseNothingWhileAHouseIsOffline(t *testing.T) {
 	f := withOfflineBox(healthyFacts(3), 2)
 	f.RepairedStateFiles = []string{"copies"}

@@ -11,23 +11,23 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// spaceHosting says which houses keep a space, and which do not.
+// spaceHosting classifies the houses, by name, according to whether they hold a space.
 type spaceHosting struct {
 	willing       []string
-	refusing      []string // by their keepers' word
+	refusing      []string // their keepers refuse the space
 	leaving       []string
-	full          []string // of the willing: they lack something, and have no room for it
-	tooSmall      []string // of the willing: they get no copy, since they have no room for it
-	placed        []string // where the circle wants its copies, if need be against a keeper's word
-	noneReachable bool     // no box in reach has a copy
+	full          []string // willing, but without free space for the data that they lack
+	tooSmall      []string // willing, but given no replica for lack of space
+	placed        []string // houses in the placement, even if a keeper refuses
+	noneReachable bool     // no reachable box has a replica
 }
 
-// acceptsSpace reports whether the keeper of a box lets it hold a space.
+// acceptsSpace reports whether the keeper of a box allows it to hold a space.
 func (b BoxFacts) acceptsSpace(sf SpaceFacts) bool {
 	return sf.ID == ident.CircleShard || !b.Leaving && !slices.Contains(b.RefusedUsers, sf.OwnerID)
 }
 
-// housesWith names the houses that have such a box.
+// housesWith returns the sorted names of the houses that have a box that satisfies match.
 func (t *factIndex) housesWith(match func(BoxFacts) bool) (names []string) {
 	for _, b := range t.facts.Circle.Boxes {
 		if match(b) {
@@ -38,6 +38,7 @@ func (t *factIndex) housesWith(match func(BoxFacts) bool) (names []string) {
 	return slices.Compact(names)
 }
 
+// withoutNames returns a copy of names without the elements of excluded.
 func withoutNames(names, excluded []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(excluded, name) })
 }
@@ -56,7 +57,8 @@ func (t *factIndex) classifyHouses(sf SpaceFacts) (h spaceHosting) {
 	return h
 }
 
-// shardStatus is what a box says of a space; nothing where it did not answer.
+// shardStatus returns the status that a box reported for a shard, or the zero value if it reported
+// none.
 func (t *factIndex) shardStatus(box ident.BoxID, id ident.ShardID) (found raftnode.ShardStatus) {
 	for _, sh := range t.statuses[box].Shards {
 		if sh.Shard == id {
@@ -66,7 +68,8 @@ func (t *factIndex) shardStatus(box ident.BoxID, id ident.ShardID) (found raftno
 	return found
 }
 
-// mayHaveReplica reports whether a box is in reach, and has not said that it has nothing of a space.
+// mayHaveReplica reports whether a box is reachable and has not reported that it has nothing of a
+// space.
 func (t *factIndex) mayHaveReplica(box ident.BoxID, id ident.ShardID) bool {
 	if _, answered := t.statuses[box]; !answered {
 		return t.connections[box].Kind != ConnOffline
@@ -75,7 +78,8 @@ func (t *factIndex) mayHaveReplica(box ident.BoxID, id ident.ShardID) bool {
 	return sh.Applied > 0 || sh.Leader != "" || sh.FailureReason != ""
 }
 
-// isOutOfSpace reports whether the copy at a box lacks what another may have, for want of room.
+// isOutOfSpace reports whether the replica on a box lacks data that another replica may have,
+// because the box has no free space.
 func (t *factIndex) isOutOfSpace(box ident.BoxID, id ident.ShardID) bool {
 	sh := t.shardStatus(box, id)
 	if free, known := t.facts.FreeBytes[box]; sh.LimitReached == 0 && (!known || free >= chunk.MaxSize) {
@@ -84,7 +88,8 @@ func (t *factIndex) isOutOfSpace(box ident.BoxID, id ident.ShardID) bool {
 	return sh.Replica != 0 && len(t.members(id)) > 1 && (sh.MissingChunks || t.journaledWrites(id) > sh.JournaledWrites)
 }
 
-// fillHosting says of a space how many houses can keep it, and whether one is left, or none.
+// fillHosting records in s how many houses can hold the space, and whether only one house or none
+// is left.
 func (t *factIndex) fillHosting(s *Space, sf SpaceFacts) {
 	h := t.classifyHouses(sf)
 	t.hosting[sf.ID] = h
@@ -110,7 +115,8 @@ func (t *factIndex) fillHosting(s *Space, sf SpaceFacts) {
 	}
 }
 
-// DescribeLeaveRisk says whose files one house alone would keep if this box left, or no willing one; empty when nobody's.
+// DescribeLeaveRisk says whose files would be left in only one house, or in no willing house, if
+// this box left the circle. It returns "" if there are no such files.
 func (r Report) DescribeLeaveRisk(tr *i18n.Translator) string {
 	list := slices.DeleteFunc(slices.Clone(r.Spaces), func(s Space) bool { return s.LastHouseIfLeaving == "" })
 	text := r.describeOnlyWillingHouse(tr, r.House)
@@ -120,7 +126,8 @@ func (r Report) DescribeLeaveRisk(tr *i18n.Translator) string {
 	return strings.TrimSpace(text)
 }
 
-// groupedFindings makes one finding of all spaces of which the same is to be said.
+// groupedFindings calls describe for each space and returns one finding for each group of spaces
+// with the same result. It skips a space for which describe returns nil pairs.
 func (s *ruleContext) groupedFindings(describe func(Space, spaceHosting) (variant string, pairs []string)) (list []finding) {
 	var groupKeys [][]string
 	var spaces [][]Space
@@ -142,7 +149,8 @@ func (s *ruleContext) groupedFindings(describe func(Space, spaceHosting) (varian
 	return list
 }
 
-// describeUnwilling says who does not keep a space; each sentence has a space before it.
+// describeUnwilling says which houses refuse a space or are leaving. Each sentence is preceded by a
+// blank.
 func (s *ruleContext) describeUnwilling(h spaceHosting) (text string) {
 	add := func(key string, houses []string) {
 		if len(houses) > 0 {
@@ -157,7 +165,7 @@ func (s *ruleContext) describeUnwilling(h spaceHosting) (text string) {
 	return text
 }
 
-// listKeepers names who keeps the boxes of houses.
+// listKeepers returns a translated list of the keepers of the boxes in the given houses.
 func (s *ruleContext) listKeepers(houses ...string) string { return s.index.listKeepers(houses...) }
 
 func (t *factIndex) listKeepers(houses ...string) string {
@@ -207,7 +215,9 @@ func findRefusedReplicas(s *ruleContext) []finding {
 	})
 }
 
-// findFullHouses tells of copies that full houses cannot complete; last: of those that leave one house at most.
+// findFullHouses returns a detector for replicas that cannot be completed because houses are full.
+// If last is set, the detector reports the spaces that fit in at most one house. Otherwise it
+// reports the other spaces.
 func findFullHouses(last bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) []finding {
 		return s.groupedFindings(func(sp Space, _ spaceHosting) (variant string, pairs []string) {

@@ -11,7 +11,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// factsRefusedBy is three houses, of which some have just refused ada.
+// factsRefusedBy returns the facts of three houses in which the given boxes have just refused ada's
+// files.
 func factsRefusedBy(boxes ...int) Facts {
 	f := healthyFacts(3)
 	f.Circle.Spaces[1].OwnerID, f.Circle.Spaces[1].PlacedOn = "aa", []ident.BoxID{boxID(1), boxID(2), boxID(3)}
@@ -21,7 +22,7 @@ func factsRefusedBy(boxes ...int) Facts {
 	return f
 }
 
-// withNoticeAge has so many days pass of all notices for ada.
+// withNoticeAge sets all eviction notices for ada to have run for the given number of days.
 func withNoticeAge(f Facts, days int64) Facts {
 	for i := range f.Circle.Boxes {
 		f.Circle.Boxes[i].EvictionNotices = map[ident.AccountID]circlestate.EvictionNotice{"aa": {ElapsedHours: 24 * days}}
@@ -29,14 +30,15 @@ func withNoticeAge(f Facts, days int64) Facts {
 	return f
 }
 
-// withFirstReplicas leaves ada's files at the first n houses.
+// withFirstReplicas restricts the replicas of ada's files to the first n houses.
 func withFirstReplicas(f Facts, n int) Facts {
 	f.Circle.Spaces[1].PlacedOn = f.Circle.Spaces[1].PlacedOn[:n]
 	f.BoxStatuses[0].Shards[1].Members = f.BoxStatuses[0].Shards[1].Members[:n]
 	return f
 }
 
-// withNoReachableReplica has ada's files at no box in reach.
+// withNoReachableReplica removes ada's files from all reachable boxes and places them on the given
+// boxes.
 func withNoReachableReplica(f Facts, placed ...int) Facts {
 	f.Circle.Spaces[1].PlacedOn, f.Circle.Spaces[1].MayHaveLostReplica = nil, true
 	for _, n := range placed {
@@ -48,7 +50,8 @@ func withNoReachableReplica(f Facts, placed ...int) Facts {
 	return f
 }
 
-// factsWithFullBoxes is three houses, of which some have no room for what they lack.
+// factsWithFullBoxes returns the facts of three houses in which the given boxes have no free space
+// for the data that they lack.
 func factsWithFullBoxes(boxes ...int) Facts {
 	f := factsRefusedBy()
 	f.FreeBytes = map[ident.BoxID]int64{}
@@ -58,6 +61,8 @@ func factsWithFullBoxes(boxes ...int) Facts {
 	return f
 }
 
+// factsAllLackingChunks returns the facts of three houses in which every replica of ada's files
+// lacks chunks.
 func factsAllLackingChunks() Facts {
 	return factsWithLeaderChange(func(s *raftnode.ShardStatus) {
 		for i := range s.Members {
@@ -135,7 +140,7 @@ func TestEviction_AtLevelOneWaitsForUpdate(t *testing.T) {
 	}
 }
 
-// Each house lacks something else, and gets it.
+// Data is not reported as missing while each house lacks different data and is receiving it.
 func TestFaults_DataInTransitIsNotMissing(t *testing.T) {
 	moved, slow := factsAllLackingChunks(), withEarlierFacts(factsAllLackingChunks(), factsAllLackingChunks())
 	moved.BoxStatuses[1].ChunkBytes++

@@ -6,14 +6,16 @@ import (
 	"redhen/provision/p2p"
 )
 
-// maxIdleSkips is how many looks in a row the recorder leaves out while nothing happens: it then looks once a minute.
+// maxIdleSkips is the number of consecutive polls that the recorder skips while nothing happens.
+// The recorder then polls once a minute.
 const maxIdleSkips = 3
 
-// idlePeriod is a time in which nothing stirs at the node and all friends stay connected. The zero value is over.
+// idlePeriod is a period in which the node has no activity and all other boxes stay connected. The
+// zero value is a period that has ended.
 type idlePeriod struct {
 	activity  <-chan struct{}
 	links     []p2p.Link
-	skipsLeft int // that are left
+	skipsLeft int
 }
 
 func startIdlePeriod(cfg Config) idlePeriod {
@@ -23,7 +25,8 @@ func startIdlePeriod(cfg Config) idlePeriod {
 	return idlePeriod{cfg.Activity(), cfg.Links(), maxIdleSkips}
 }
 
-// trySkipPoll reports whether one more look may be left out.
+// trySkipPoll reports whether the idle period continues, so that the recorder may skip one more
+// poll. Each call uses up one skip.
 func (l *idlePeriod) trySkipPoll(cfg Config) bool {
 	select {
 	case <-l.activity:

@@ -7,7 +7,7 @@ import (
 	"redhen/provision/p2p"
 )
 
-// Rule: the recorder leaves three looks out, unless the node stirs or a friend is away.
+// The recorder skips three polls, unless the node shows activity or another box is offline.
 func TestIdlePeriod_Ends(t *testing.T) {
 	for why, want := range map[string]int{"by itself": maxIdleSkips, "a stir": 1, "a friend goes": 1, "a friend is away": 0} {
 		activity, links := make(chan struct{}), []p2p.Link{{Box: "friend", State: p2p.LinkRelayed}}

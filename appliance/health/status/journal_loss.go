@@ -9,15 +9,16 @@ import (
 	"redhen/raftnode"
 )
 
-// maxLostNames is how many lost changes are named.
+// maxLostNames is the maximum number of lost changes that a message names.
 const maxLostNames = 20
 
-// findRepairedJournals tells of notes that were made again from their second copy.
+// findRepairedJournals reports journals that were restored from their backup copy.
 func findRepairedJournals(s *ruleContext) []finding {
 	return s.findingsPerBox(func(sh raftnode.ShardStatus) (string, bool) { return "journal", sh.JournalRepaired })
 }
 
-// describeLostWrites says how many changes damaged notes are known to have lost, and names those of the reader's own spaces.
+// describeLostWrites says how many changes the damaged journals are known to have lost. It names
+// those in the spaces for which isOwn returns true.
 func describeLostWrites(tr *i18n.Translator, quarantined []raftnode.QuarantinedJournal, isOwn func(ident.ShardID) bool) string {
 	var names []string
 	n := 0
@@ -37,7 +38,8 @@ func describeLostWrites(tr *i18n.Translator, quarantined []raftnode.QuarantinedJ
 	return text
 }
 
-// mayMeanDataLoss reports whether something is lost while the fault lasts, or nobody can tell.
+// mayMeanDataLoss reports whether data is lost, or nobody can tell whether it is, while the fault
+// lasts.
 func (f Fault) mayMeanDataLoss() bool {
 	return slices.Contains([]FaultCode{
 		CodeJournalDamaged, CodeLogSalvaged, CodeCatalogLoss, CodeRollbackDataLost, CodeDataMissing, CodeNoCopyLeft,
@@ -45,8 +47,8 @@ func (f Fault) mayMeanDataLoss() bool {
 	}, f.Code)
 }
 
-// QualifyNoLossClaim narrows a sentence that begins with "Nothing is lost" to "This by itself loses
-// nothing", if one of the faults means that something is or may be lost.
+// QualifyNoLossClaim replaces a leading "Nothing is lost" in the sentence lost with "This by itself
+// loses nothing" if one of the faults means that data is or may be lost.
 func QualifyNoLossClaim(tr *i18n.Translator, faults []Fault, lost string) string {
 	if rest, ok := strings.CutPrefix(lost, tr.Translate("lost.nothing")); ok && slices.ContainsFunc(faults, Fault.mayMeanDataLoss) {
 		return tr.Translate("lost.not-by-this") + rest

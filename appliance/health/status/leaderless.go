@@ -2,7 +2,8 @@ package status
 
 import "redhen/provision/ident"
 
-// detectLeaderlessStall is detectStall for a space that nobody leads: each copy in reach speaks for itself.
+// detectLeaderlessStall is like detectStall for a space without a leader. It uses the status that
+// each reachable replica reports about itself.
 func detectLeaderlessStall(f Facts, t *factIndex, shard ident.ShardID) (s syncStall, ok bool) {
 	s.since = f.Now.UnixMilli()
 	for _, st := range f.BoxStatuses {
@@ -10,7 +11,7 @@ func detectLeaderlessStall(f Facts, t *factIndex, shard ident.ShardID) (s syncSt
 			if sh.Shard != shard || sh.Replica == 0 {
 				continue
 			}
-			if !sh.MissingChunks || sh.FailureReason != "" { // a copy that stopped is told of as that
+			if !sh.MissingChunks || sh.FailureReason != "" { // a stopped replica has its own fault
 				return s, false
 			}
 			ok = ok || !t.isOutOfSpace(st.Box, shard)

@@ -10,15 +10,16 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
-// Reporter gives reports; *Watch does.
+// Reporter produces status reports. [Monitor] implements it.
 type Reporter interface {
 	Report(ctx context.Context) (Report, error)
 }
 
 var _ Reporter = (*Monitor)(nil)
 
-// MetricsHandler serves the figures of reports, and those of the program, to Prometheus.
-// Names of houses and boxes are in it: it is for keepers only.
+// MetricsHandler returns a handler that serves Prometheus metrics for the status report, the Go
+// runtime and the process. The metrics contain the names of houses and boxes, so only keepers may
+// have access.
 func MetricsHandler(reporter Reporter) http.Handler {
 	reg := prometheus.NewRegistry()
 	reg.MustRegister(&reportCollector{reporter: reporter}, collectors.NewGoCollector(),
@@ -26,16 +27,17 @@ func MetricsHandler(reporter Reporter) http.Handler {
 	return promhttp.HandlerFor(reg, promhttp.HandlerOpts{})
 }
 
-// reportCollector turns a fresh report into figures at every scrape.
+// reportCollector is a Prometheus collector that converts a fresh report to metrics on every
+// scrape.
 type reportCollector struct{ reporter Reporter }
 
-// Describe sends nothing: the houses and spaces are not known beforehand.
+// Describe sends no descriptors, because the houses and spaces are not known in advance.
 func (c *reportCollector) Describe(chan<- *prometheus.Desc) {}
 
-// scrapeTimeout is how long a scrape may ask other boxes.
+// scrapeTimeout limits how long a scrape may spend querying other boxes.
 const scrapeTimeout = 5 * time.Second
 
-// Collect asks for a report; a box in no circle has no figures.
+// Collect requests a report and sends its metrics. It sends nothing for a box that is in no circle.
 func (c *reportCollector) Collect(ch chan<- prometheus.Metric) {
 	ctx, cancel := context.WithTimeout(context.Background(), scrapeTimeout)
 	defer cancel()

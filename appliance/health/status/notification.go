@@ -7,37 +7,42 @@ import (
 	"time"
 )
 
-// Notification is something that a person must know although they do not look at the pages.
+// Notification is something that a user must learn even without visiting the web pages.
 type Notification struct {
-	// Key is the same as long as it is the same matter, whatever the language and the day.
+	// Key identifies the underlying problem. It does not change with the language or the date.
 	Key string
-	// Title and Text are the sentences of the page that has the Path.
+	// Title and Text are the sentences from the web page at Path.
 	Title, Text, Path string
-	// Since is zero when it is not known.
+	// Since is when the problem began, or zero if that is unknown.
 	Since time.Time
 }
 
-// How long a house may be silent before an app tells of it, and before Home adds a note to its calm line.
+// How long a house may be offline before an app notifies the user, and before the home page adds a
+// note to its status summary.
 const (
 	appOutageDelay      = 24 * time.Hour
 	homePageOutageDelay = 7 * 24 * time.Hour
 )
 
-// FaultsPath is the page that tells of all faults.
+// FaultsPath is the path of the web page that lists all faults.
 const FaultsPath = "/circle#faults"
 
-// UrgentFaults picks from the faults that a person is told those that must not wait until they ask.
+// UrgentFaults selects from the faults that a user can see those that must not wait until the user
+// asks for them.
 func (r Report) UrgentFaults(visible []Fault) []Fault {
 	return r.filterUrgent(visible, homePageOutageDelay)
 }
 
+// filterUrgent removes the informational faults from visible. It keeps disk errors, and outages
+// that have lasted at least outageDelay.
 func (r Report) filterUrgent(visible []Fault, outageDelay time.Duration) []Fault {
 	return slices.DeleteFunc(slices.Clone(visible), func(f Fault) bool {
 		return f.Severity == SeverityInfo && f.Code != CodeDiskErrors && (!isOutageCode(f.Code) || r.Time.Sub(f.Since) < outageDelay)
 	})
 }
 
-// Notifications are the Grave faults, for an app.
+// Notifications converts the urgent faults among visible to notifications for an app. See
+// [Report.UrgentFaults].
 func (r Report) Notifications(visible []Fault) (list []Notification) {
 	occurrences := map[string]int{}
 	for _, f := range r.filterUrgent(visible, appOutageDelay) {

@@ -7,7 +7,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// outdatedBoxIDs returns the boxes that keep the circle from a level that another of its boxes reads.
+// outdatedBoxIDs returns the boxes that keep the circle below a format level that another of its
+// boxes can read.
 func outdatedBoxIDs(v circlestate.View) (boxes []ident.BoxID) {
 	var newest uint64
 	for _, b := range v.Roster().Members() {
@@ -19,8 +20,8 @@ func outdatedBoxIDs(v circlestate.View) (boxes []ident.BoxID) {
 	return boxes
 }
 
-// findOutdatedBoxes tells of the boxes that are behind.
-// One that is there and has told none has just joined.
+// findOutdatedBoxes reports boxes that run an outdated release. It skips a reachable box that has
+// not announced a format level, because such a box has only just joined.
 func findOutdatedBoxes(s *ruleContext) (list []finding) {
 	for _, b := range s.Circle.Boxes {
 		if b.Outdated && (b.FormatLevel > 0 || s.report.IsBoxOffline(b.ID)) {
@@ -30,6 +31,7 @@ func findOutdatedBoxes(s *ruleContext) (list []finding) {
 	return list
 }
 
+// findSelfTooOldToRejoin reports that this box must be updated before it can rejoin the circle.
 func findSelfTooOldToRejoin(s *ruleContext) []finding {
 	if s.Expulsion == nil || !s.Expulsion.TooOld {
 		return nil
@@ -37,7 +39,8 @@ func findSelfTooOldToRejoin(s *ruleContext) []finding {
 	return []finding{s.boxFinding(s.Self)}
 }
 
-// findOutdatedJoiners tells of gifts, or of other boxes, that came with a ticket and were too old.
+// findOutdatedJoiners returns a detector for boxes that presented a ticket but ran too old a
+// release. The argument selects gift boxes or other boxes.
 func findOutdatedJoiners(gifts bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) (list []finding) {
 		for _, t := range s.Tickets {
@@ -51,7 +54,8 @@ func findOutdatedJoiners(gifts bool) func(*ruleContext) []finding {
 	}
 }
 
-// OutdatedJoinerFaults returns what a report says of the boxes that came with these tickets and were too old.
+// OutdatedJoinerFaults returns the faults that a report would contain for the boxes that presented
+// these tickets but ran too old a release.
 func OutdatedJoinerFaults(tr *i18n.Translator, tickets []pair.IssuedTicket) (list []Fault) {
 	for _, r := range faultRules() {
 		if r.code != CodeGiftOutdated && r.code != CodeJoinerOutdated {

@@ -7,7 +7,7 @@ import (
 	"redhen/provision/pair"
 )
 
-// outdatedScenarios makes each fault about an older redhen happen.
+// outdatedScenarios returns facts that trigger each fault about an outdated release, by fault code.
 func outdatedScenarios() map[FaultCode]Facts {
 	box, here, back, joiner, gift := healthyFacts(3), healthyFacts(3), healthyFacts(3), healthyFacts(3), healthyFacts(3)
 	box.Circle.Boxes[1].FormatLevel, box.Circle.Boxes[1].Outdated = 1, true

@@ -2,22 +2,23 @@ package status
 
 import "time"
 
-// PublicName is what a box knows of the name by which its circle is opened from everywhere.
+// PublicName is what a box knows about the domain name under which its circle is reachable from the
+// internet.
 type PublicName struct {
 	Domain   string
-	Provider string // that keeps the name, for people
-	// Problem is what the box that looks after the name found last, since Since: "token",
-	// "server", "nobody", "elsewhere", "stolen", or nothing.
+	Provider string // display name of the DNS provider
+	// Problem is the last problem found by the box that maintains the name: "token", "server",
+	// "nobody", "elsewhere", "stolen", or empty. ProblemSince is when it began.
 	Problem      string
 	ProblemSince time.Time
-	// CertExpiry is when the certificate at this box ends, zero while there is none; Late: it should
-	// have been renewed some time ago.
+	// CertExpiry is when the certificate on this box expires, or zero if there is none.
+	// RenewalOverdue is set if the certificate should have been renewed some time ago.
 	CertExpiry     time.Time
 	RenewalOverdue bool
-	ConfiguredAt   time.Time // when the name was set
+	ConfiguredAt   time.Time // when the name was configured
 }
 
-// The codes of what keeps people from opening the circle from everywhere.
+// Codes of the faults that keep users from reaching the circle from the internet.
 const (
 	CodeDNSTokenRefused     FaultCode = "name-token"
 	CodeDNSTokenStolen      FaultCode = "name-token-stolen"
@@ -28,10 +29,11 @@ const (
 	CodeNoCertificate       FaultCode = "no-certificate"
 )
 
-// firstCertGracePeriod is how long a first certificate may take.
+// firstCertGracePeriod is how long obtaining the first certificate may take before a fault is
+// reported.
 const firstCertGracePeriod = 10 * time.Minute
 
-// publicNameRules are rows of the table of faults.
+// publicNameRules returns the fault rules for the public name and its certificate.
 func publicNameRules() []faultRule {
 	return []faultRule{
 		{code: CodeDNSTokenStolen, severity: SeverityWarning, find: findPublicNameProblem("stolen")},

@@ -2,7 +2,7 @@ package status
 
 import "time"
 
-// publicNameScenarios make each fault of a public name happen.
+// publicNameScenarios returns facts that trigger each fault of the public name, by fault code.
 func publicNameScenarios() map[FaultCode]Facts {
 	named := func(change func(*PublicName)) Facts {
 		f := healthyFacts(3)

@@ -9,7 +9,8 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// QuotaSource tells how much room people have, and where copies find none; *raftnode.Node does.
+// QuotaSource reports the quota of each user and the boxes that have no space for a replica.
+// [raftnode.Node] implements it.
 type QuotaSource interface {
 	UserQuotas() map[ident.AccountID]raftnode.UserQuota
 	CapacityShortfalls() []placement.CapacityShortage
@@ -17,20 +18,23 @@ type QuotaSource interface {
 
 var _ QuotaSource = (*raftnode.Node)(nil)
 
-// Quotas is the room of the circle's people.
+// Quotas holds the storage usage and quota of the circle's users.
 type Quotas struct {
-	// Users is empty until the boxes that Waits names are updated: their keepers' figures wait for that, too.
+	// Users is empty until the boxes in OutdatedBoxes are updated. The limits that keepers have set
+	// do not take effect until then either.
 	Users         map[ident.AccountID]UserQuota `json:"people,omitempty"`
 	OutdatedBoxes []string                      `json:"waits,omitempty"`
 }
 
-// UserQuota is a raftnode.UserQuota; May is nil where there is no bound.
+// UserQuota is the report's form of a [raftnode.UserQuota], in bytes. Limit is nil if there is no
+// limit.
 type UserQuota struct {
 	Used  int64  `json:"takes"`
 	Limit *int64 `json:"may,omitempty"`
 }
 
-// DescribeUsage says what somebody takes, and may; empty where it is not known.
+// DescribeUsage says how much space a user occupies and may occupy. It returns "" if that is
+// unknown.
 func (r Quotas) DescribeUsage(tr *i18n.Translator, user ident.AccountID) string {
 	switch p, known := r.Users[user]; {
 	case !known:
@@ -44,7 +48,8 @@ func (r Quotas) DescribeUsage(tr *i18n.Translator, user ident.AccountID) string 
 	}
 }
 
-// DescribePendingUpdates says whose boxes are to be updated before people can be given room; empty when they can.
+// DescribePendingUpdates says which boxes must be updated before users can be given quotas. It
+// returns "" if quotas are available.
 func (r Quotas) DescribePendingUpdates(tr *i18n.Translator) string {
 	switch {
 	case len(r.Users) > 0:
@@ -74,7 +79,7 @@ func (t *factIndex) buildQuotas() (r Quotas) {
 	return r
 }
 
-// BoxByID finds a box; the zero value where the circle has none such.
+// BoxByID returns the box with the given ID, or the zero value if the circle has no such box.
 func (r Report) BoxByID(id ident.BoxID) Box {
 	for _, h := range r.Houses {
 		if i := slices.IndexFunc(h.Boxes, func(b Box) bool { return b.ID == id }); i >= 0 {
@@ -84,7 +89,8 @@ func (r Report) BoxByID(id ident.BoxID) Box {
 	return Box{}
 }
 
-// DescribeBoxQuota says how the room is used that the keeper of a box gives; empty where there is no figure.
+// DescribeBoxQuota says how much of the space that the keeper of a box offers is in use. It returns
+// "" if the keeper set no limit or the box did not answer.
 func (r Report) DescribeBoxQuota(tr *i18n.Translator, id ident.BoxID) string {
 	b := r.BoxByID(id)
 	translate := func(key string) string {
@@ -97,7 +103,7 @@ func (r Report) DescribeBoxQuota(tr *i18n.Translator, id ident.BoxID) string {
 		return translate("room.given.old") + " " + r.Quotas.DescribePendingUpdates(tr)
 	case b.QuotaUnconfirmed:
 		return translate("room.given.unconfirmed")
-	case b.OthersBytes == 0: // a box that is still counting tells the same
+	case b.OthersBytes == 0: // a box that is still counting also reports zero
 		return translate("room.given.uncounted")
 	case b.OthersBytes > b.QuotaBytes:
 		return translate("room.given.over")
@@ -105,14 +111,16 @@ func (r Report) DescribeBoxQuota(tr *i18n.Translator, id ident.BoxID) string {
 	return translate("room.given.within")
 }
 
-// housesWithoutSpace names the houses that would get a copy of a space if they had room.
+// housesWithoutSpace returns the names of the houses that would get a replica of a space if they
+// had enough free space.
 func (t *factIndex) housesWithoutSpace(id ident.ShardID) []string {
 	return t.housesWith(func(b BoxFacts) bool {
 		return slices.ContainsFunc(t.facts.Shortages, func(l placement.CapacityShortage) bool { return l.Shard == id && l.Box == b.ID })
 	})
 }
 
-// isLimitedByKeeper reports whether a keeper's figure is what leaves a space without room in one of some houses.
+// isLimitedByKeeper reports whether a limit set by a keeper is the reason why a space does not fit
+// in one of the given houses.
 func (t *factIndex) isLimitedByKeeper(id ident.ShardID, houses []string) bool {
 	return slices.ContainsFunc(t.facts.Circle.Boxes, func(b BoxFacts) bool {
 		lacks := slices.Contains(t.facts.Shortages, placement.CapacityShortage{Shard: id, Box: b.ID, LimitedByQuota: true})
@@ -120,7 +128,8 @@ func (t *factIndex) isLimitedByKeeper(id ident.ShardID, houses []string) bool {
 	})
 }
 
-// addFullHousesNote says beside the calm line which houses have no room for a copy, and who can help.
+// addFullHousesNote extends the note of a summary with the houses that have no space for a replica
+// and the keepers who can help.
 func (k Replication) addFullHousesNote(tr *i18n.Translator, c Summary) Summary {
 	if len(k.FullHouses) == 0 || c.Action == ActionShowLostFiles {
 		return c

@@ -12,13 +12,13 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// recordInterval is how often the recorder looks.
+// recordInterval is how often the recorder, [Monitor.Run], polls the state of the circle.
 const recordInterval = 15 * time.Second
 
-// Run keeps the diary until ctx ends, and returns nil. What the directory decides
-// it notes itself; Run adds what boxes see. Only the box that leads the circle's
-// records writes, and what stands in the diary already is not said again: so every
-// event is there once, whoever saw it.
+// Run maintains the event log until ctx is done, and then returns nil. The circle state logs its
+// own decisions, and Run adds what boxes observe. Only the leader of the circle state shard writes,
+// and it skips events that the log already has. Every event therefore appears once, whichever box
+// observed it.
 func (m *Monitor) Run(ctx context.Context) error {
 	tick := time.NewTicker(recordInterval)
 	defer tick.Stop()
@@ -43,6 +43,8 @@ func (m *Monitor) Run(ctx context.Context) error {
 	}
 }
 
+// recordOnce collects the facts once. If this box leads the circle state shard, it also appends the
+// new events to the event log.
 func (m *Monitor) recordOnce(ctx context.Context) error {
 	f, err := m.collectFacts(ctx, idleStatusMaxAge)
 	if err != nil {
@@ -75,7 +77,8 @@ func isCircleLeader(f Facts) bool {
 	})
 }
 
-// newEvents lists what the diary does not say yet. It is pure; rows are the newest first.
+// newEvents returns the events that follow from the report and are not in the log yet. It is a pure
+// function. The log must be ordered newest first.
 func newEvents(r Report, eventLog []circlestate.Event, offlineAfter time.Duration) (list []circlestate.Event) {
 	for _, h := range r.Houses {
 		if e, ok := houseOutageEvent(r, h, eventLog, offlineAfter); ok {
@@ -96,13 +99,14 @@ func newEvents(r Report, eventLog []circlestate.Event, offlineAfter time.Duratio
 	return list
 }
 
-// UpdateEvent is the row of an update that did well. key tells it from all others.
+// UpdateEvent returns the event for a successful update. The key distinguishes it from all other
+// such events.
 func UpdateEvent(key, box, house, release string) circlestate.Event {
 	return newEvent(eventUpdated, key, "box", box, "house", house, "release", release)
 }
 
-// UpdateRollbackEvent is the row of an update after which the box went back by itself. After a pause
-// it takes the release from friends again; 0: it does not.
+// UpdateRollbackEvent returns the event for an update that the box rolled back automatically. After
+// pause the box fetches the release from other boxes again. A pause of 0 means that it does not.
 func UpdateRollbackEvent(key, box, house, release string, pause time.Duration) circlestate.Event {
 	e := newEvent(eventUpdateRolledBack, key, "box", box, "house", house, "release", release)
 	if pause > 0 {
@@ -111,25 +115,28 @@ func UpdateRollbackEvent(key, box, house, release string, pause time.Duration) c
 	return e
 }
 
-// HangEvent is the row of a box that did not answer any more and was started again. key tells
-// it from all others.
+// HangEvent returns the event for a box that stopped responding and was restarted. The key
+// distinguishes it from all other such events.
 func HangEvent(key, box, house string) circlestate.Event {
 	return newEvent(eventBoxHung, key, "box", box, "house", house)
 }
 
-// KeyRepairEvent is the row of a box that found its key again. key tells it from all others.
+// KeyRepairEvent returns the event for a box that recovered its key. The key distinguishes it from
+// all other such events.
 func KeyRepairEvent(key, box, house string) circlestate.Event {
 	return newEvent(eventKeyRepaired, key, "box", box, "house", house)
 }
 
-// LogEvent writes a row into the diary, once however often it is said.
+// LogEvent appends an event to the event log. It is idempotent: an event with the same code and key
+// is logged only once.
 func (m *Monitor) LogEvent(ctx context.Context, e circlestate.Event) error {
 	id := sha256.Sum256([]byte("redhen diary " + e.Type + " " + e.Attrs["key"]))
 	_, err := m.cfg.Node.ProposeCommand(ctx, circlestate.Command{ID: [16]byte(id[:16]), LogEvent: &e})
 	return err
 }
 
-// newEvent makes a row; key tells it from all others of its kind.
+// newEvent returns an event with the given code and attributes. The key distinguishes it from all
+// other events with that code.
 func newEvent(code, key string, pairs ...string) circlestate.Event {
 	e := circlestate.Event{Type: code, Attrs: map[string]string{"key": key}}
 	for i := 0; i+1 < len(pairs); i += 2 {
@@ -138,7 +145,8 @@ func newEvent(code, key string, pairs ...string) circlestate.Event {
 	return e
 }
 
-// houseOutageEvent tells that a house went away or came back.
+// houseOutageEvent returns the event for a house that has gone offline or come back. It returns
+// false if there is nothing new to log.
 func houseOutageEvent(r Report, h House, eventLog []circlestate.Event, offlineAfter time.Duration) (circlestate.Event, bool) {
 	last := newestEvent(eventLog, h.Name, eventHouseOffline, eventHouseOnline)
 	wasOffline := last != nil && last.Type == eventHouseOffline
@@ -154,7 +162,8 @@ func houseOutageEvent(r Report, h House, eventLog []circlestate.Event, offlineAf
 	return circlestate.Event{}, false
 }
 
-// replicasCompleteEvent tells that after something had happened all copies are complete again.
+// replicasCompleteEvent returns the event that says that all replicas are complete again after an
+// outage or a membership change. It returns false if there is nothing new to log.
 func replicasCompleteEvent(r Report, eventLog []circlestate.Event) (circlestate.Event, bool) {
 	last := newestEvent(eventLog, "", eventReplicasComplete, eventBoxLost, eventTakeover, eventBoxStolen, eventBoxSplitOff, eventBoxRetired, eventBoxAdmitted, eventHouseOnline)
 	if last == nil || last.Type == eventReplicasComplete || !r.IsFullyReplicated() {
@@ -167,7 +176,8 @@ func replicasCompleteEvent(r Report, eventLog []circlestate.Event) (circlestate.
 	return newEvent(eventReplicasComplete, strconv.FormatInt(last.Time, 10), "houses", strconv.Itoa(least)), true
 }
 
-// newestEvent finds the newest row of some kinds, about a house when one is named.
+// newestEvent returns the newest event with one of the given codes, or nil. If house is not empty,
+// it considers only events about that house.
 func newestEvent(eventLog []circlestate.Event, house string, codes ...string) *circlestate.Event {
 	for i := range eventLog {
 		if slices.Contains(codes, eventLog[i].Type) && (house == "" || eventLog[i].Attrs["house"] == house) {

@@ -9,27 +9,31 @@ import (
 	"redhen/provision/ident"
 )
 
-// RemovalPreview is what a person should know before saying that a box, or a house, is lost for good.
+// RemovalPreview holds what a keeper should know before declaring a box or a house permanently
+// lost.
 type RemovalPreview struct {
-	Box       string // empty when it is about a whole house
+	Box       string // empty if the preview is for a whole house
 	House     string
-	Keeper    string // of the box
+	Keeper    string // the keeper of the box
 	Reachable bool
-	// LastSeen is when a box in reach heard it last; zero: not since the start.
+	// LastSeen is when a reachable box last heard from the box or house. It is zero if none has
+	// since startup.
 	LastSeen time.Time
-	// SafeElsewhere names what other houses in reach have completely, Doubtful what none has.
+	// SafeElsewhere lists the titles of the spaces that another reachable house holds completely.
+	// AtRisk lists those that no other reachable house holds completely.
 	SafeElsewhere    []string
 	AtRisk           []string
-	soleCopies       []string // of those: no other house in reach has any of it
-	unwillingWarning string   // a sentence about what no other house is willing to keep
-	// Place is the box with its house, or the house where that has the same name.
+	soleCopies       []string // the spaces in AtRisk of which no other reachable house has any part
+	unwillingWarning string   // a sentence about spaces that no other house is willing to hold
+	// Place names the box and its house, or only the house if both have the same name.
 	Place string
-	// StatusText and Lost say the same in sentences.
+	// StatusText and DataLoss present the fields above as translated sentences.
 	StatusText string
 	DataLoss   string
 }
 
-// PreviewRemoval tells what is known of a box, false when it is not in the report.
+// PreviewRemoval returns the removal preview for a box. It returns false if the box is not in the
+// report.
 func (r Report) PreviewRemoval(tr *i18n.Translator, box ident.BoxID) (RemovalPreview, bool) {
 	for _, h := range r.Houses {
 		for _, b := range h.Boxes {
@@ -43,14 +47,14 @@ func (r Report) PreviewRemoval(tr *i18n.Translator, box ident.BoxID) (RemovalPre
 	return RemovalPreview{}, false
 }
 
-// FormerBoxPreview tells of a box that is in the circle no more.
+// FormerBoxPreview returns the removal preview for a box that has already left the circle.
 func FormerBoxPreview(tr *i18n.Translator, box, house string) RemovalPreview {
 	b := RemovalPreview{Box: box, House: house, Place: tr.FormatPlace(box, house), SafeElsewhere: []string{}}
 	b.StatusText = i18n.Capitalize(tr.Translate("brief.former", "place", b.Place))
 	return b
 }
 
-// ForTheft is what to know before saying that the box was stolen: Known and Lost differ.
+// ForTheft adapts the preview for declaring the box stolen. Only StatusText and DataLoss change.
 func (b RemovalPreview) ForTheft(tr *i18n.Translator) RemovalPreview {
 	if b.Reachable {
 		b.StatusText = i18n.Capitalize(tr.Translate("brief.here.stolen", "place", b.Place))
@@ -59,7 +63,7 @@ func (b RemovalPreview) ForTheft(tr *i18n.Translator) RemovalPreview {
 	return b
 }
 
-// PreviewOfflineHouses tells of each house that is not in reach.
+// PreviewOfflineHouses returns a removal preview for each offline house.
 func (r Report) PreviewOfflineHouses(tr *i18n.Translator) (list []RemovalPreview) {
 	for _, h := range r.Houses {
 		if h.Connection.Kind != ConnOffline {
@@ -77,7 +81,7 @@ func (r Report) PreviewOfflineHouses(tr *i18n.Translator) (list []RemovalPreview
 	return list
 }
 
-// fillFromReport puts it into sentences.
+// fillFromReport fills in the space lists and the translated sentences of b from the report.
 func (b *RemovalPreview) fillFromReport(tr *i18n.Translator, r Report) {
 	b.SafeElsewhere, b.unwillingWarning = []string{}, r.describeOnlyWillingHouse(tr, b.House)
 	for _, sp := range r.spacesOnlyAt(b.House) {
@@ -86,7 +90,7 @@ func (b *RemovalPreview) fillFromReport(tr *i18n.Translator, r Report) {
 	for _, sp := range r.Spaces {
 		if slices.ContainsFunc(sp.Houses, func(h string) bool { return h != b.House }) {
 			b.SafeElsewhere = append(b.SafeElsewhere, sp.Title)
-		} else if sp.Known && !sp.Partitioned { // of others nobody in reach can tell
+		} else if sp.Known && !sp.Partitioned { // for other spaces, no reachable box can tell
 			b.AtRisk = append(b.AtRisk, sp.Title)
 		}
 	}
@@ -101,13 +105,14 @@ func (b *RemovalPreview) fillFromReport(tr *i18n.Translator, r Report) {
 	}
 	b.StatusText = i18n.Capitalize(known)
 	b.DataLoss = tr.Translate("brief.lost", "house", b.House)
-	if slices.ContainsFunc(r.Spaces, func(sp Space) bool { return !sp.Known }) { // no majority vouches for the rest
+	if slices.ContainsFunc(r.Spaces, func(sp Space) bool { return !sp.Known }) { // no quorum confirms that the rest is safe
 		b.DataLoss = r.DescribeTakeoverGap(tr)
 	}
 	b.DataLoss += b.riskWarning(tr)
 }
 
-// riskWarning is a sentence about what no other house in reach has, empty where all is elsewhere.
+// riskWarning returns the warnings about spaces that are at risk, each preceded by a blank. It
+// returns "" if there are none.
 func (b RemovalPreview) riskWarning(tr *i18n.Translator) (text string) {
 	if rest := withoutNames(b.AtRisk, b.soleCopies); len(rest) > 0 {
 		text = " " + tr.Translate("brief.doubtful", "spaces", strings.Join(rest, ", "))
@@ -118,7 +123,8 @@ func (b RemovalPreview) riskWarning(tr *i18n.Translator) (text string) {
 	return text + b.unwillingWarning
 }
 
-// spacesOnlyAt returns the spaces that a house keeps, and no box in reach.
+// spacesOnlyAt returns the spaces that are placed in the given house and of which no reachable box
+// has a replica.
 func (r Report) spacesOnlyAt(house string) []Space {
 	return slices.DeleteFunc(slices.Clone(r.Spaces), func(sp Space) bool {
 		h := r.hosting[sp.ID]

@@ -11,7 +11,7 @@ import (
 	"redhen/raftnode"
 )
 
-// buildReplication gathers the facts of the calm line for one space.
+// buildReplication collects the input of the status summary for one space.
 func (t *factIndex) buildReplication(sp Space, houses []House, history History) Replication {
 	f := t.facts
 	k := Replication{Now: f.Now, WantedCopies: sp.WantedCopies, LastHouse: sp.LastHouse, NoReplicaLeft: sp.Lost, NoSecondHouseFits: sp.FitsNoSecondHouse(), SingleHouse: len(f.Circle.Houses) == 1, LocalDiskFull: f.Disk.Total > 0 && f.Disk.Free < DiskFullBytes}
@@ -25,9 +25,9 @@ func (t *factIndex) buildReplication(sp Space, houses []House, history History) 
 		}
 	}
 	if k.SingleHouse && len(k.Houses) == 1 && k.Houses[0].LastComplete.IsZero() {
-		k.Houses[0].LastComplete = f.Now // where else could it be
+		k.Houses[0].LastComplete = f.Now // the only house must have all data
 	}
-	for key, c := range history.replicas { // in houses that left the circle, or keep it no more
+	for key, c := range history.replicas { // add houses that left the circle or dropped the space
 		gone := func(h HouseReplica) bool { return h.House == t.houseName(c.House) }
 		if key.Shard == sp.ID && !slices.ContainsFunc(k.Houses, gone) {
 			k.Houses = append(k.Houses, HouseReplica{House: t.houseName(c.House), LastComplete: timeFromMillis(c.LastComplete), Gone: true})
@@ -43,7 +43,7 @@ func (t *factIndex) buildReplication(sp Space, houses []House, history History) 
 	if history.stalls[sp.ID].isDataLost(f.Now) {
 		k.LostFiles = UnknownCount
 	}
-	if paths, counted := f.LostFiles[sp.ID]; counted { // an old version is no file
+	if paths, counted := f.LostFiles[sp.ID]; counted { // lost old versions do not count as files
 		k.LostFiles, k.OnlyPhotosLost = len(paths), len(paths) > 0 && !slices.ContainsFunc(paths, isNotImage)
 	}
 	here := t.shardStatus(f.Self, sp.ID)
@@ -56,7 +56,8 @@ func isNotImage(path string) bool {
 	return k.Category != filetype.Image
 }
 
-// countLeaderlessSpace counts a space that nobody leads just now at the houses in reach that still have all of it.
+// countLeaderlessSpace adds a space that currently has no leader to the space count of each
+// reachable house that still has all of its data.
 func countLeaderlessSpace(houses []House, sp Space, k Replication) {
 	if sp.Known || sp.Name == "" {
 		return
@@ -69,7 +70,8 @@ func countLeaderlessSpace(houses []House, sp Space, k Replication) {
 	}
 }
 
-// members are the copies of a space, by the box that leads it or else by one that knew of it last.
+// members returns the replicas of a space as its leader reports them. Without a leader, it uses the
+// box with the highest term that lists replicas.
 func (t *factIndex) members(id ident.ShardID) []raftnode.MemberStatus {
 	last, _ := t.leaderStatus(id)
 	for _, st := range t.facts.BoxStatuses {
@@ -82,7 +84,8 @@ func (t *factIndex) members(id ident.ShardID) []raftnode.MemberStatus {
 	return last.Members
 }
 
-// houseReplica tells how a house keeps a space, false when it has no copy.
+// houseReplica returns the state of a space in one house. It returns false if the house has no
+// replica.
 func (t *factIndex) houseReplica(id ident.ShardID, h HouseFacts, members []raftnode.MemberStatus, houses []House, history History) (k HouseReplica, ok bool) {
 	k.House = h.Name
 	reachable := false
@@ -111,14 +114,15 @@ func (t *factIndex) houseReplica(id ident.ShardID, h HouseFacts, members []raftn
 		switch {
 		case reachable:
 			k.OfflineSince = time.Time{}
-		case house.Connection.Kind == ConnOffline || k.OfflineSince.IsZero(): // else another box of the house answers
+		case house.Connection.Kind == ConnOffline || k.OfflineSince.IsZero(): // otherwise another box of the house is reachable
 			k.OfflineSince = t.offlineSince(house)
 		}
 	}
 	return k, ok
 }
 
-// offlineSinceFromLog is when a silent house went away, as far as anybody noted it.
+// offlineSince returns when an offline house went offline, according to this box or the event log,
+// whichever is earlier. It falls back to the startup time.
 func (t *factIndex) offlineSince(h House) time.Time {
 	since := h.Connection.Since
 	if noted, known := t.facts.Circle.OfflineSince[h.Name]; known && (since.IsZero() || noted.Before(since)) {
@@ -130,8 +134,8 @@ func (t *factIndex) offlineSince(h House) time.Time {
 	return since
 }
 
-// syncProgress estimates how much a box has of all that it is to have: as much as the fullest box
-// with as many spaces. Zero: nobody can say.
+// syncProgress estimates how much of its data a box has received and how long the rest will take.
+// The target is the size of the fullest box with the same number of spaces. Zero means unknown.
 func (t *factIndex) syncProgress(box ident.BoxID, history History) (percent int, left time.Duration) {
 	own, ok := t.statuses[box]
 	if !ok {
@@ -143,7 +147,7 @@ func (t *factIndex) syncProgress(box ident.BoxID, history History) (percent int,
 			most = max(most, st.ChunkBytes)
 		}
 	}
-	if own.ChunkBytes >= most || most < 100<<20 { // it takes no time worth telling
+	if own.ChunkBytes >= most || most < 100<<20 { // too quick to be worth reporting
 		return 0, 0
 	}
 	percent = int(100 * own.ChunkBytes / most)
@@ -154,19 +158,20 @@ func (t *factIndex) syncProgress(box ident.BoxID, history History) (percent int,
 	return percent, left
 }
 
-// maxUnreplicatedNames is how many names of files the line shows.
+// maxUnreplicatedNames is the maximum number of file names in the note of a summary.
 const maxUnreplicatedNames = 3
 
-// spaceReplication is a Kept with what people call those whose files it is about.
+// spaceReplication is the [Replication] of one space, together with the name of the space and the
+// display name of its owner.
 type spaceReplication struct {
 	Replication
 	name, ownerName   string
-	lostPaths         []string // paths, for their owner alone
-	unreplicatedNames []string // names of the files that only this box has, for their owner alone
+	lostPaths         []string // paths, shown only to the owner
+	unreplicatedNames []string // names of files that only this box has, shown only to the owner
 }
 
-// SummaryFor is the calm line about the files in the space of a name, for whoever they belong to.
-// keeper: that person keeps a box. Who has no space reads how everybody's are kept.
+// SummaryFor returns the status summary of the named space, as its owner sees it. The argument
+// keeper says whether that user is a keeper. A user without a space gets the summary of all files.
 func (r Report) SummaryFor(tr *i18n.Translator, name string, keeper bool) Summary {
 	if r.HasDeparted() {
 		return Summary{Safety: LevelUncertain, Text: tr.Translate("out.calm")}
@@ -189,7 +194,8 @@ func (r Report) SummaryFor(tr *i18n.Translator, name string, keeper bool) Summar
 	return r.overallSummary(tr, keeper)
 }
 
-// WasEverReplicated reports whether two houses have had everything in the space of a name, whatever became of them since.
+// WasEverReplicated reports whether at least two houses have had all data of the named space,
+// regardless of what happened to them since.
 func (r Report) WasEverReplicated(name string) bool {
 	return slices.ContainsFunc(r.replication, func(k spaceReplication) bool {
 		s := k.groupHouses()
@@ -197,7 +203,8 @@ func (r Report) WasEverReplicated(name string) bool {
 	})
 }
 
-// LostFilePaths returns the paths of the lost files in the space of a name, for those who may read it.
+// LostFilePaths returns the paths of the lost files in the named space. The result is only for
+// users who may read that space.
 func (r Report) LostFilePaths(name string) []string {
 	if i := slices.IndexFunc(r.replication, func(k spaceReplication) bool { return k.name == name }); i >= 0 {
 		return r.replication[i].lostPaths
@@ -205,7 +212,8 @@ func (r Report) LostFilePaths(name string) []string {
 	return nil
 }
 
-// overallSummary is the calm line about everybody's files: that about whoever's are kept worst.
+// overallSummary returns the status summary of all users' files, which is the summary of the least
+// safe space.
 func (r Report) overallSummary(tr *i18n.Translator, keeper bool) Summary {
 	subject, worst, worstIndex := tr.Translate("calm.everything"), Summary{}, -1
 	lost, unreplicated := 0, 0
@@ -241,7 +249,7 @@ func (r Report) overallSummary(tr *i18n.Translator, keeper bool) Summary {
 	return worst
 }
 
-// isWorseThan orders lines: less safe, or in fewer houses.
+// isWorseThan reports whether c is less safe than b, or equally safe but in fewer houses.
 func (c Summary) isWorseThan(b Summary) bool {
 	order := []SafetyLevel{LevelCritical, LevelUncertain, LevelSafe}
 	if c.Safety != b.Safety {

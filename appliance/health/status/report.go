@@ -8,38 +8,38 @@ import (
 	"redhen/provision/ident"
 )
 
-// Verdict answers the question "is everything safe?".
+// Verdict is the machine-readable answer to the question "is everything safe?".
 type Verdict string
 
-// The verdicts. Programs read them; each stands for an Egg of the calm line.
+// The verdicts. Scripts read these values. Each corresponds to one [SafetyLevel].
 const (
 	VerdictSafe       Verdict = "yes"     // LevelSafe
 	VerdictNotYetSafe Verdict = "not yet" // LevelUncertain
 	VerdictUnsafe     Verdict = "no"      // LevelCritical
 )
 
-// ConnectionKind says in which way a box or house is reached from this box.
+// ConnectionKind says how this box reaches another box or house.
 type ConnectionKind string
 
-// The ways.
+// The connection kinds.
 const (
 	ConnLocal         ConnectionKind = "here"
 	ConnDirect        ConnectionKind = "direct"
-	ConnRelayed       ConnectionKind = "through" // another box: see Via
-	ConnHeartbeatOnly ConnectionKind = "heard"   // heard, and not known how
+	ConnRelayed       ConnectionKind = "through" // relayed by another box; see Connection.Via
+	ConnHeartbeatOnly ConnectionKind = "heard"   // heartbeats arrive, but the route is unknown
 	ConnOffline       ConnectionKind = "away"
 )
 
-// Report is how a circle is, seen from one box at one moment.
+// Report is the state of a circle as one box sees it at one moment.
 type Report struct {
 	Circle   string    `json:"circle"`
-	CircleID string    `json:"key,omitempty"` // of the circle, for a rented relay
-	Box      string    `json:"box"`           // that reports
-	House    string    `json:"house"`         // of that box
+	CircleID string    `json:"key,omitempty"` // the circle's ID, which a rented relay needs
+	Box      string    `json:"box"`           // the name of the reporting box
+	House    string    `json:"house"`         // the house of the reporting box
 	Time     time.Time `json:"time"`
 
-	// Safe and Sentence are the calm line about everybody's files, with the note beside it. What
-	// else is not as it should be stands in Faults, and does not change them.
+	// Safe and SummaryText are the status summary of all users' files, including its note. Other
+	// problems are listed in Faults and do not affect these fields.
 	Safe        Verdict `json:"safe"`
 	SummaryText string  `json:"sentence"`
 	Summary     Summary `json:"calm"`
@@ -48,23 +48,25 @@ type Report struct {
 
 	Houses []House `json:"houses"`
 	Spaces []Space `json:"spaces"`
-	// SplitOffSpaces are the spaces that stayed with the other side of a parting. They are for their people, and in no list.
+	// SplitOffSpaces lists the spaces that stayed with the other side of a circle split. They are
+	// shown only to their own users and appear in no listing.
 	SplitOffSpaces []Space `json:"-"`
-	Faults         []Fault `json:"faults"` // the gravest first
-	// Petitions are the boxes of which some keepers said that they are gone, and others must.
+	Faults         []Fault `json:"faults"` // most severe first
+	// Petitions lists the requests to remove a box that still need the signatures of more keepers.
 	Petitions []Petition `json:"petitions,omitempty"`
-	// LastDrill is the last fire drill; nil when there was none.
+	// LastDrill is the most recent fire drill, or nil if there was none.
 	LastDrill *DrillResult `json:"drill,omitempty"`
 
-	// Quotas is what each person takes, and may.
+	// Quotas holds how much space each user occupies and may occupy.
 	Quotas Quotas `json:"room,omitzero"`
-	// Machine is what this box runs on.
+	// Machine describes the hardware that this box runs on.
 	Machine MachineInfo `json:"machine"`
-	// Discovery says how far people outside the circle help its boxes to find each other.
+	// Discovery says to what extent outside computers help the boxes to find each other.
 	Discovery DiscoveryStatus `json:"strangers"`
 }
 
-// SpaceByName finds a space by its name.
+// SpaceByName returns the space with the given name. It also searches the spaces that stayed with
+// the other side of a circle split.
 func (r Report) SpaceByName(name string) (Space, bool) {
 	for _, list := range [][]Space{r.Spaces, r.SplitOffSpaces} {
 		if i := slices.IndexFunc(list, func(s Space) bool { return s.Name == name }); i >= 0 {
@@ -74,128 +76,138 @@ func (r Report) SpaceByName(name string) (Space, bool) {
 	return Space{}, false
 }
 
-// House is one house of the circle.
+// House is the status of one house of the circle.
 type House struct {
 	Name    string `json:"name"`
 	IsLocal bool   `json:"here,omitempty"`
-	// Connection is how the house's best reached box is.
+	// Connection is the best connection to any box of the house.
 	Connection Connection `json:"reached"`
-	// Diagnosis says why it is reached as it is, and what would help.
+	// Diagnosis explains why the house has this kind of connection, and what would improve it.
 	Diagnosis ConnectivityDiagnosis `json:"way"`
 	Boxes     []Box                 `json:"boxes"`
-	// CompleteSpaces counts those that the house has completely, of the circle's spaces.
+	// CompleteSpaces is the number of the circle's spaces that the house holds completely.
 	CompleteSpaces int `json:"spaces"`
 }
 
-// Connection says how a box is reached.
+// Connection describes how this box reaches another box.
 type Connection struct {
 	Kind ConnectionKind `json:"how"`
-	// Via is the name of the box that passes everything on.
+	// Via is the name of the box that relays the traffic.
 	Via string `json:"via,omitempty"`
-	// Since is when it began to be so; zero when it is not known.
+	// Since is when the current state began, or zero if that is unknown.
 	Since time.Time `json:"since,omitzero"`
-	// Description says the same.
+	// Description presents the other fields as translated text.
 	Description string `json:"words"`
 }
 
-// Box is one box of a house.
+// Box is the status of one box of a house.
 type Box struct {
 	ID         ident.BoxID `json:"id"`
 	Name       string      `json:"name"`
 	Keeper     string      `json:"keeper,omitempty"`
 	Connection Connection  `json:"reached"`
-	// LastSeen is when anybody heard it last; zero when nobody did since the start.
+	// LastSeen is when any box last heard from this box. It is zero if none has since startup.
 	LastSeen time.Time `json:"lastSeen,omitzero"`
-	// UsedBytes is the room its copies take, Given what its keeper allows (0: no limit), in bytes.
+	// UsedBytes is the space that the replicas on the box occupy. QuotaBytes is the space that its
+	// keeper allows, where 0 means no limit.
 	UsedBytes  int64 `json:"used"`
 	QuotaBytes int64 `json:"given,omitempty"`
-	// OthersBytes is what counts against Given. Unconfirmed: that was exceeded before it was a bound, and is none yet.
+	// OthersBytes is the usage that counts against QuotaBytes. QuotaUnconfirmed is set if the quota
+	// was already exceeded before quotas were enforced, and is therefore not enforced yet.
 	OthersBytes      int64 `json:"others,omitempty"`
 	QuotaUnconfirmed bool  `json:"unconfirmed,omitempty"`
-	// Known is false while the box does not answer: Used and Check are then not known.
+	// Known is false if the box did not answer. UsedBytes and Scrub are then unknown.
 	Known bool         `json:"known"`
 	Scrub *ScrubResult `json:"check,omitempty"`
 }
 
-// HasUsage reports whether Used is worth telling. Zero is not: small files are no part of it, nor is what a box has yet to count.
+// HasUsage reports whether UsedBytes is worth showing. Zero is not, because the figure excludes
+// small files and data that the box has yet to count.
 func (b Box) HasUsage() bool { return b.Known && b.UsedBytes > 0 }
 
-// Space is how one space is kept.
+// Space is the replication status of one space.
 type Space struct {
 	ID ident.ShardID `json:"-"`
-	// Name is empty for the circle's own records.
+	// Name is empty for the circle state shard.
 	Name  string `json:"name"`
 	Title string `json:"title"`
-	// WantedCopies is the number of copies wanted, Possible that number or less: only houses count that are
-	// willing and have room.
+	// WantedCopies is the desired number of replicas. PossibleCopies is at most that number, and
+	// counts only the houses that are willing to hold the space and have room for it.
 	WantedCopies   int `json:"wanted"`
 	PossibleCopies int `json:"possible"`
-	// UnwillingHouses are the houses that refuse it or are leaving, Full those that have no room for what they lack.
+	// UnwillingHouses lists the houses that refuse the space or are leaving. FullHouses lists those
+	// that have no free space for the data that they lack.
 	UnwillingHouses []string `json:"unwilling,omitempty"`
 	FullHouses      []string `json:"full,omitempty"`
-	// LastHouse is the one house that keeps it, where more are wanted and no other will or can fetch it.
-	// LastHouseIfLeaving is the house that would be so without the box that reports.
+	// LastHouse names the only house that holds the space if more replicas are wanted and no other
+	// house will or can fetch it. LastHouseIfLeaving names the house that would be in that position
+	// if the reporting box left.
 	LastHouse          string `json:"last,omitempty"`
 	LastHouseIfLeaving string `json:"lastBeside,omitempty"`
-	// Evictions are the copies under notice, the first to go first. Staying are the willing houses with room; Ending: none of them has a copy.
+	// Evictions lists the replicas that await eviction, earliest first. StayingHouses lists the
+	// willing houses that have free space. AllEvicted is set if none of those has a replica.
 	Evictions     []PendingEviction `json:"going,omitempty"`
 	StayingHouses []string          `json:"-"`
 	AllEvicted    bool              `json:"ending,omitempty"`
-	// Lost: the last box that had it is gone; or, LostToEviction, the notice for its last copy is over.
+	// Lost is set if no box has the space. Either the last box that held it is gone, or the notice
+	// period of its last replica has ended, in which case LostToEviction is set too.
 	Lost           bool `json:"lost,omitempty"`
 	LostToEviction bool `json:"givenUp,omitempty"`
-	// Owner is who is given notice, and can begin anew.
+	// Owner is the account that receives eviction notices and can reset the space.
 	Owner        ident.AccountID `json:"-"`
 	logins       []string
 	privateTitle string
-	// OtherSideHouses are the houses of the other side, for one of Report.SplitOffSpaces.
+	// OtherSideHouses lists the houses of the other side, for an entry of [Report.SplitOffSpaces].
 	OtherSideHouses []string `json:"-"`
-	// CompleteCopies is the number of boxes in reach that have everything.
+	// CompleteCopies is the number of reachable boxes that have all data.
 	CompleteCopies int `json:"copies"`
-	// Houses are the names of the houses in reach that have everything.
+	// Houses names the reachable houses that have all data.
 	Houses []string `json:"houses"`
-	// VotingHouses is the number of houses in which a copy counts when a write is settled,
-	// Deciders how many there are to be: a fresh copy waits until its house has proved steady.
+	// VotingHouses is the number of houses with a Raft voter for the space. PlannedVotingHouses is
+	// the number that there should be. A new replica becomes a voter only after its house has
+	// proved stable.
 	VotingHouses        int `json:"deciding"`
 	PlannedVotingHouses int `json:"deciders"`
-	// Lagging are the boxes that do not have everything.
+	// Lagging lists the replicas that do not have all data.
 	Lagging []LaggingReplica `json:"late,omitempty"`
-	// UnreplicatedWrites counts the writes that are kept in one house, on their way to others;
-	// Moving those that are being stored this moment.
+	// UnreplicatedWrites counts the acknowledged writes that one house has and is still to
+	// replicate. InFlightWrites counts the writes that are being stored at this moment.
 	UnreplicatedWrites int `json:"waiting,omitempty"`
 	InFlightWrites     int `json:"moving,omitempty"`
-	// Partitioned: too few houses are in reach to settle writes.
+	// Partitioned is set if too few houses are reachable to commit writes.
 	Partitioned bool `json:"apart,omitempty"`
-	// Known is false when no box in reach could say how the copies are.
+	// Known is false if no reachable box could report the state of the replicas.
 	Known bool `json:"known"`
-	// Description says the same in one sentence.
+	// Description presents the other fields as translated text.
 	Description string `json:"words"`
 }
 
-// LaggingReplica is a copy that is not complete.
+// LaggingReplica describes a replica that is not complete.
 type LaggingReplica struct {
 	Box   string `json:"box"`
 	House string `json:"house"`
-	// EntriesBehind counts the changes it has not got; Bytes says that it lacks bytes of files.
+	// EntriesBehind is the number of log entries that the replica lacks. LacksChunks is set if it
+	// lacks file content.
 	EntriesBehind uint64 `json:"behind,omitempty"`
 	LacksChunks   bool   `json:"bytes,omitempty"`
-	// Offline: the box is not in reach, so that neither is known.
+	// Offline is set if the box is unreachable. The two fields above are then unknown.
 	Offline bool `json:"away,omitempty"`
-	// Full: it has no room for what it lacks.
+	// Full is set if the box has no free space for the data that it lacks.
 	Full bool `json:"full,omitempty"`
 }
 
-// IsComplete reports whether the space has all copies that are possible, and nothing waits.
+// IsComplete reports whether the space has all possible replicas and no write awaits replication.
 func (s Space) IsComplete() bool {
 	return s.Known && len(s.Houses) >= s.PossibleCopies && s.UnreplicatedWrites == 0 && !s.Partitioned
 }
 
-// FitsNoSecondHouse reports whether no second house has room for all of the space.
+// FitsNoSecondHouse reports whether no second house has enough free space for the whole space.
 func (s Space) FitsNoSecondHouse() bool { return len(s.FullHouses) > 0 && s.PossibleCopies == 1 }
 
-// BuildReport makes the report of the facts. It is pure.
+// BuildReport builds the report for the given facts. It is a pure function.
 func BuildReport(f Facts) Report { return *evaluateFacts(f).report }
 
+// evaluateFacts builds the report and returns it with the context in which the fault rules ran.
 func evaluateFacts(f Facts) *ruleContext {
 	t := newFactIndex(f)
 	r := Report{Circle: f.Circle.Name, CircleID: string(f.Circle.ID), Time: f.Now, Spaces: t.buildSpaces(), Petitions: f.Circle.Petitions, Machine: f.Hardware.machineInfo()}
@@ -215,7 +227,7 @@ func evaluateFacts(f Facts) *ruleContext {
 	s := &ruleContext{Facts: f, index: t, report: &r}
 	r.Faults = findFaults(s)
 	for i, sp := range r.Spaces {
-		if sf := f.Circle.Spaces[i]; sp.ID != ident.CircleShard || len(r.Spaces) == 1 { // the records change nothing
+		if sf := f.Circle.Spaces[i]; sp.ID != ident.CircleShard || len(r.Spaces) == 1 { // the circle state shard does not affect the summary
 			k := t.buildReplication(sp, r.Houses, f.History)
 			countLeaderlessSpace(r.Houses, sp, k)
 			r.replication = append(r.replication, spaceReplication{k, sp.Name, stringOr(stringOr(sf.Title, sf.OwnerName), stringOr(sf.AlbumOwner, sf.Name)), f.LostFiles[sp.ID], t.shardStatus(f.Self, sp.ID).UnsentNames})
@@ -228,8 +240,9 @@ func evaluateFacts(f Facts) *ruleContext {
 	return s
 }
 
-// IsFullyReplicated reports whether every copy that is possible is complete and has its say when writes
-// are settled, and nothing waits: whatever house burns now, the others go on by themselves.
+// IsFullyReplicated reports whether the circle has several houses, every possible replica is
+// complete, all planned voters are in place, and no write awaits replication. The remaining houses
+// then continue automatically if any one house is destroyed.
 func (r Report) IsFullyReplicated() bool {
 	return len(r.Houses) > 1 && !slices.ContainsFunc(r.Spaces, func(s Space) bool {
 		return !s.IsComplete() || s.LastHouse != "" || len(s.FullHouses) > 0 || s.VotingHouses < s.PlannedVotingHouses

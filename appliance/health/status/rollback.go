@@ -8,17 +8,20 @@ import (
 	"redhen/raftnode"
 )
 
+// rollbackStatus describes how a disk that lost confirmed writes has affected a replica.
 type rollbackStatus = raftnode.RollbackStatus
 
-// findDiskRollbacks tells of cards that forgot, and of copies that parted by it.
+// findDiskRollbacks returns a detector for replicas whose rollback status satisfies match. A disk
+// has rolled back if it lost writes that it had confirmed, which can also make replicas diverge.
 func findDiskRollbacks(match func(rollbackStatus) bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) []finding {
 		return s.findingsPerBox(func(sh raftnode.ShardStatus) (string, bool) { return "card", match(sh.Rollback) })
 	}
 }
 
-// isKnownIncomplete reports whether a box lacks a part of a space, whatever it was once seen to have:
-// its card forgot, or another box has what went past it.
+// isKnownIncomplete reports whether a box provably lacks part of a space, even if it was once seen
+// to be complete. That is the case if its disk rolled back, if another box has a branch with writes
+// that bypassed it, or if it ignores this box.
 func (t *factIndex) isKnownIncomplete(id ident.ShardID, box ident.BoxID) bool {
 	for _, st := range t.facts.BoxStatuses {
 		for _, sh := range st.Shards {
@@ -30,15 +33,17 @@ func (t *factIndex) isKnownIncomplete(id ident.ShardID, box ident.BoxID) bool {
 	return t.isIgnoredBy(box)
 }
 
-// isIgnoredBy reports whether a box is on, and has turned this one away for longer than a fire drill lasts.
+// isIgnoredBy reports whether a box is running but has rejected this box for longer than a fire
+// drill lasts.
 func (t *factIndex) isIgnoredBy(box ident.BoxID) bool {
 	return slices.ContainsFunc(t.facts.Links, func(l p2p.Link) bool { return l.Box == box && l.UnansweredFor > p2p.MaxSimulatedOutage })
 }
 
-// findIgnoringBoxes tells of cards that are older than the friendship.
+// findIgnoringBoxes reports boxes that do not recognize this box. Most likely their disk was
+// restored from a copy made before the two boxes met.
 func findIgnoringBoxes(s *ruleContext) (list []finding) {
 	for _, b := range s.Circle.Boxes {
-		if s.Expulsion == nil && s.SplitBrain == nil && s.index.isIgnoredBy(b.ID) { // else it is known why
+		if s.Expulsion == nil && s.SplitBrain == nil && s.index.isIgnoredBy(b.ID) { // otherwise the reason is known
 			list = append(list, s.boxFinding(b.ID))
 		}
 	}

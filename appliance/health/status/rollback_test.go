@@ -28,6 +28,8 @@ func TestSummary_DiscountsRolledBackAndDivergedReplicas(t *testing.T) {
 	}
 }
 
+// ignoredByPeerFacts returns the facts of two houses in which the other box is running but ignores
+// this one.
 func ignoredByPeerFacts() Facts {
 	f := withOfflineBox(healthyFacts(2), 2)
 	f.Links[0].UnansweredFor = 3 * time.Minute

@@ -2,7 +2,7 @@ package status
 
 import "slices"
 
-// The codes of all faults that redhen knows.
+// Codes of the faults that redhen detects.
 const (
 	CodeIsolated             FaultCode = "alone"
 	CodePartitioned          FaultCode = "apart"
@@ -43,7 +43,7 @@ const (
 	CodeSameHouse            FaultCode = "same-house"
 	CodeBoxStolen            FaultCode = "box-stolen"
 
-	// Houses that will not keep a copy, or cannot.
+	// Houses that refuse a replica or have no space for it.
 	CodeNoCopyLeft              FaultCode = "no-copy"
 	CodeLastCopy                FaultCode = "last-copy"
 	CodeReplicasRefused         FaultCode = "copies-refused"
@@ -52,7 +52,7 @@ const (
 	CodeNoSpaceForSecondCopy    FaultCode = "last-room"
 	CodeNoSpaceForCopy          FaultCode = "copies-no-room"
 
-	// Cards that forgot.
+	// Disks that lost confirmed writes.
 	CodeRollbackNotCaughtUp FaultCode = "card-behind"
 	CodeIgnoredByPeer       FaultCode = "card-estranged"
 	CodeRollbackDataLost    FaultCode = "card-lost"
@@ -60,14 +60,14 @@ const (
 	CodeReplicaDiverged     FaultCode = "copies-differ"
 	CodeDivergenceResolved  FaultCode = "copies-differed"
 
-	// Boxes with an older redhen.
+	// Boxes that run an older release.
 	CodeBoxOutdated        FaultCode = "old-box"
 	CodeSelfTooOldToRejoin FaultCode = "old-here"
 	CodeRejoinerOutdated   FaultCode = "old-is-back"
 	CodeJoinerOutdated     FaultCode = "old-joiner"
 	CodeGiftOutdated       FaultCode = "old-gift"
 
-	// The machine that the box runs on.
+	// The hardware of the box.
 	CodeDiskReadOnly        FaultCode = "disk-read-only"
 	CodeDiskWorn            FaultCode = "disk-worn"
 	CodeDiskErrors          FaultCode = "disk-faults"
@@ -82,7 +82,8 @@ const (
 	CodeWifiWeak            FaultCode = "wifi-weak"
 )
 
-// faultRules holds every fault that redhen knows. Of the same weight, the first counts most.
+// faultRules returns the rules for all faults that redhen detects. Among rules of the same
+// severity, earlier ones take precedence.
 func faultRules() []faultRule {
 	return withDepartureRule(slices.Concat(criticalRules(), hardwareCriticalRules(), warningRules(), publicNameRules(), hardwareWarningRules(), infoRules(), hardwareInfoRules()))
 }

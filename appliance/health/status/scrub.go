@@ -11,27 +11,27 @@ import (
 	"redhen/raftnode/maintenance/scrub"
 )
 
-// ScrubResult is what came of reading everything again that a box keeps. Began is zero
-// while that has not come to an end yet.
+// ScrubResult is the outcome of a scrub, in which a box rereads and verifies all data that it
+// stores. Began is zero until a scrub has finished.
 type ScrubResult struct {
 	Began time.Time `json:"began,omitzero"`
 	Ended time.Time `json:"ended,omitzero"`
 	Bytes int64     `json:"bytes,omitempty"`
-	// BadChunks counts the pieces of files that were damaged or missing, BadStateFiles the lists; Left counts
-	// the pieces that no house in reach had.
+	// BadChunks counts the chunks that were corrupt or missing, and BadStateFiles counts the
+	// corrupt state files. Unrepaired counts the chunks that no reachable house had.
 	BadChunks     int `json:"bad,omitempty"`
 	BadStateFiles int `json:"badLists,omitempty"`
 	Unrepaired    int `json:"left,omitempty"`
-	// PercentDone is how much of the next one is done, in percent; zero between two.
+	// PercentDone is the progress of the running scrub. It is zero between scrubs.
 	PercentDone int `json:"done,omitempty"`
-	// Description says the same.
+	// Description presents the other fields as translated text.
 	Description string `json:"words"`
 }
 
-// scrubOverdueAfter is when a box that has not read everything again is told of.
+// scrubOverdueAfter is how long a box may go without a complete scrub before a fault is reported.
 const scrubOverdueAfter = 45 * 24 * time.Hour
 
-// NewScrubResult puts into words what a box says of its last scrub.
+// NewScrubResult converts the scrub status of a box to a result with a translated description.
 func NewScrubResult(tr *i18n.Translator, st scrub.Status, now time.Time) ScrubResult {
 	last := st.LastPass
 	c := ScrubResult{Began: timeFromMillis(last.StartedAt), Ended: timeFromMillis(last.FinishedAt), Bytes: last.BytesRead, BadChunks: max(last.CorruptChunks, last.UnrepairedChunks), BadStateFiles: last.CorruptStateFiles, Unrepaired: last.UnrepairedChunks}
@@ -48,7 +48,7 @@ func NewScrubResult(tr *i18n.Translator, st scrub.Status, now time.Time) ScrubRe
 	return c
 }
 
-// describeScrubFindings says what a check found.
+// describeScrubFindings describes what a scrub found.
 func describeScrubFindings(tr *i18n.Translator, c ScrubResult) string {
 	switch {
 	case c.BadChunks+c.BadStateFiles == 0:
@@ -61,6 +61,7 @@ func describeScrubFindings(tr *i18n.Translator, c ScrubResult) string {
 	return tr.Translate("check.mended", "bad", describeCorruptCounts(tr, c))
 }
 
+// describeCorruptCounts lists the numbers of corrupt chunks and state files.
 func describeCorruptCounts(tr *i18n.Translator, c ScrubResult) string {
 	var parts []string
 	if c.BadChunks > 0 {
@@ -72,7 +73,7 @@ func describeCorruptCounts(tr *i18n.Translator, c ScrubResult) string {
 	return tr.JoinList(parts)
 }
 
-// FullDescription tells the whole, for who asked for the check.
+// FullDescription describes the result in full sentences, for the user who requested the scrub.
 func (c ScrubResult) FullDescription(tr *i18n.Translator) string {
 	read := tr.Translate("check.read", "bytes", tr.FormatBytes(c.Bytes))
 	bad := i18n.Capitalize(describeCorruptCounts(tr, c))
@@ -95,13 +96,14 @@ func isOtherMaintenanceError(errText string) bool {
 	return errText != "" && !isStateCorruptError(errText)
 }
 
+// findMaintenanceErrors returns a detector for replicas whose maintenance error satisfies match.
 func findMaintenanceErrors(match func(errText string) bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) []finding {
 		return s.findingsPerBox(func(sh raftnode.ShardStatus) (string, bool) { return sh.HousekeepingError, match(sh.HousekeepingError) })
 	}
 }
 
-// findOverdueScrubs tells of boxes that have not read everything again for long.
+// findOverdueScrubs reports boxes that have not completed a scrub within scrubOverdueAfter.
 func findOverdueScrubs(s *ruleContext) (list []finding) {
 	for _, st := range s.BoxStatuses {
 		last := timeFromMillis(max(st.Maintenance.Scrub.LastPass.FinishedAt, st.Maintenance.Scrub.FirstStartedAt))
@@ -112,10 +114,12 @@ func findOverdueScrubs(s *ruleContext) (list []finding) {
 	return list
 }
 
-// longOutageThreshold is when redhen asks whether a house is gone for good.
+// longOutageThreshold is how long a house must be offline before redhen asks whether it is
+// permanently lost.
 const longOutageThreshold = 7 * 24 * time.Hour
 
-// offlineSinceFromLog reads from the diary, the newest row first, which houses are away since when.
+// offlineSinceFromLog returns the start of the outage of each house that the event log records as
+// offline, by house name. The log must be ordered newest first.
 func offlineSinceFromLog(eventLog []circlestate.Event) map[string]time.Time {
 	since, seen := map[string]time.Time{}, map[string]bool{}
 	for _, e := range eventLog {
@@ -131,14 +135,15 @@ func offlineSinceFromLog(eventLog []circlestate.Event) map[string]time.Time {
 	return since
 }
 
-// longOutage returns since when a house is away, when that is long; whatever happened
-// to this box meanwhile.
+// longOutage returns when a house went offline, and reports whether it is offline and has been for
+// at least longOutageThreshold. The result does not depend on restarts of this box.
 func (s *ruleContext) longOutage(h House) (since time.Time, ok bool) {
 	since = s.index.offlineSince(h)
 	return since, h.Connection.Kind == ConnOffline && s.Now.Sub(since) >= longOutageThreshold
 }
 
-// findLongOutages tells of houses that may be gone for good.
+// findLongOutages reports houses that have been offline for so long that they may be permanently
+// lost.
 func findLongOutages(s *ruleContext) (list []finding) {
 	for _, h := range s.report.Houses {
 		since, ok := s.longOutage(h)
@@ -157,7 +162,8 @@ func findLongOutages(s *ruleContext) (list []finding) {
 	return list
 }
 
-// scrubEvent tells that a box has read everything again.
+// scrubEvent returns the event for the last completed scrub of a box. It returns false if there is
+// no such scrub or the log already has the event.
 func scrubEvent(h House, b Box, eventLog []circlestate.Event) (circlestate.Event, bool) {
 	if b.Scrub == nil || b.Scrub.Ended.IsZero() {
 		return circlestate.Event{}, false

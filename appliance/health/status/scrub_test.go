@@ -40,7 +40,7 @@ func TestScrubResult_Descriptions(t *testing.T) {
 	}
 }
 
-// Every check of every box stands in the diary once, and one that is under way not yet.
+// Every completed scrub of every box is logged once. A running scrub is not logged.
 func TestEventLog_RecordsEachScrubOnce(t *testing.T) {
 	f := healthyFacts(3)
 	f.BoxStatuses[1].Maintenance.Scrub.CurrentPass.StartedAt = 7

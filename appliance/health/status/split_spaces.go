@@ -9,16 +9,19 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// A space that stayed with the other side of a parting is not lost, and none of this circle's to keep safe. It stands
-// apart from the others, for its people alone to be told where it is.
+// A space that stayed with the other side of a circle split is not lost, but this circle is not
+// responsible for it. Such a space is listed separately, so that its owner and members, and nobody
+// else, can be told where it is.
 
-// SplitOffSpace is such a space, and the houses of the other side.
+// SplitOffSpace describes a space that stayed with the other side of a circle split. Houses names
+// the houses of that side.
 type SplitOffSpace struct {
 	SpaceFacts
 	Houses []string
 }
 
-// otherSideHouses returns the houses with which a space stayed, none for a space of this circle.
+// otherSideHouses returns the sorted names of the houses that kept a space after a circle split. It
+// returns nil for a space of this circle.
 func otherSideHouses(v circlestate.View, space ident.ShardID) (houses []string) {
 	for _, b := range v.SplitOffHolders(space) {
 		h, _ := v.Roster().House(b.House)
@@ -28,6 +31,8 @@ func otherSideHouses(v circlestate.View, space ident.ShardID) (houses []string) 
 	return slices.Compact(houses)
 }
 
+// splitOffSpaces returns the report entries for the spaces that stayed with the other side of a
+// circle split.
 func splitOffSpaces(f Facts) (list []Space) {
 	for _, b := range f.Circle.SplitOffSpaces {
 		list = append(list, Space{
@@ -37,7 +42,8 @@ func splitOffSpaces(f Facts) (list []Space) {
 	return list
 }
 
-// splitOffSummary is the calm line about the space of a name, if that stayed behind.
+// splitOffSummary returns the status summary for the named space. The boolean reports whether the
+// space stayed with the other side of a circle split.
 func (r Report) splitOffSummary(tr *i18n.Translator, name string) (Summary, bool) {
 	s, _ := r.SpaceByName(name)
 	return Summary{Safety: LevelUncertain, Text: tr.Translate("behind.calm", "houses", tr.JoinList(s.OtherSideHouses))}, len(s.OtherSideHouses) > 0

@@ -1,6 +1,24 @@
-// Package status answers "is everything safe?": it turns what boxes know of
-// themselves into one report in the words of people, holds the one table of faults,
-// keeps the diary, and gives figures to Prometheus.
+// Package status answers the question "is everything safe?". It combines what the boxes know about
+// themselves into one report in plain language. It also holds the only table of fault rules,
+// maintains the event log, and exports Prometheus metrics.
+//
+// A [Monitor] collects [Facts], and the pure function [BuildReport] turns them into a [Report].
+//
+// # Terms
+//
+//   - A space is a tree of files. Each space is a shard (one Raft group), and so is the circle
+//     state. A replica is one box's copy of a shard, and the placement says which boxes should have
+//     one.
+//   - A catalog is the file index of a space, and a chunk is a piece of file content.
+//   - A journal holds the writes that a box has acknowledged before they were committed.
+//   - A scrub rereads all stored data to detect corruption. To salvage a damaged file is to read
+//     what is left of it.
+//   - In a takeover, some houses declare the others lost and continue without them. A branch is the
+//     state of a replica whose history did not continue.
+//   - A petition is a membership change that awaits the signatures of keepers.
+//   - A drill simulates the loss of a house.
+//   - A ticket is an invitation for a new box, and a gift is a box that was prepared for a friend.
+//   - The format level says which data formats all boxes of the circle can read.
 package status
 
 import (
@@ -23,102 +41,121 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Node is what status asks the box's node.
+// Node is the part of [raftnode.Node] that this package uses.
 type Node interface {
 	CircleStatus(ctx context.Context) ([]raftnode.Status, error)
 	ViewCircleState(fn func(circlestate.View) error) error
-	// ProposeCommand proposes a row of the diary.
+	// ProposeCommand proposes a change to the circle state. This package uses it to append events.
 	ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
 }
 
 var _ Node = (*raftnode.Node)(nil)
 
-// Config is what a Watch looks at. Box and Node are needed.
+// Config holds the data sources and settings of a [Monitor]. Box and Node are required.
 type Config struct {
 	Box  ident.BoxID
 	Node Node
-	// LocalStatus tells how this box is, without asking others; nil: they are asked at every look. (*raftnode.Node).Status fits.
+	// LocalStatus returns the status of this box without querying other boxes, like
+	// [raftnode.Node.Status]. If it is nil, every poll queries the other boxes.
 	LocalStatus func(context.Context) (raftnode.Status, error)
-	// Links tells how this box reaches the others; nil: by its beats alone. (*p2p.Host).Links fits.
+	// Links returns the connections to the other boxes, like [p2p.Host.Links]. If it is nil, only
+	// heartbeats are used.
 	Links func() []p2p.Link
-	// Activity is closed when anything happens at the node; nil: that may be at any time. (*raftnode.Node).Stirred fits.
+	// Activity returns a channel that is closed on the next activity at the node, like
+	// [raftnode.Node.Activity]. If it is nil, the node is never considered idle.
 	Activity func() <-chan struct{}
-	// InternetReachable tells whether some box of the circle can be reached from the internet; nil: yes.
+	// InternetReachable reports whether some box of the circle is reachable from the internet. If
+	// it is nil, that is assumed.
 	InternetReachable func() bool
-	// DHTStatus tells whether strangers may help boxes to find each other, and whether they do
-	// now; Relays the rented ones through which this box is reached; nil: no.
+	// DHTStatus reports whether boxes may use public DHT peers to find each other, and whether they
+	// currently do. Relays returns the rented relays through which this box is reachable. A nil
+	// function means false or none.
 	DHTStatus func() (on, used bool)
 	Relays    func() []addrbook.RentedRelay
-	// Reachability and Reach tell what keeps this box and others from being called from the
-	// internet; nil: not known. (*p2p.Host).Outlook and ReachabilityOf fit.
+	// Reachability and PeerReachability report what keeps this box and other boxes from being
+	// reachable from the internet, like [p2p.Host.Reachability] and [p2p.Host.ReachabilityOf]. If
+	// either is nil, that is unknown.
 	Reachability     func() p2p.Reachability
 	PeerReachability func(ident.BoxID) addrbook.ReachabilityReport
-	// Disk tells the room of the state directory; nil: not known. See ReadDiskSpace.
+	// Disk returns the capacity and free space for the state directory; see [ReadDiskSpace]. If it
+	// is nil, they are unknown.
 	Disk func() (DiskSpace, error)
-	// FreeBytes tells the room of all boxes; nil: not known. (*raftnode.Node).Free fits.
+	// FreeBytes returns the free space of all boxes, like [raftnode.Node.FreeBytesByBox]. If it is
+	// nil, the free space is unknown.
 	FreeBytes func(context.Context) map[ident.BoxID]int64
-	// Quotas tells the room of people, and where copies find none; nil: not known.
+	// Quotas reports the quotas of users and the boxes that have no space for a replica. If it is
+	// nil, they are unknown.
 	Quotas QuotaSource
-	// LostFiles names the files whose bytes are lost; nil: not known. (*raftnode.Node).Broken fits.
+	// LostFiles returns the paths of the files whose content is lost, like
+	// [raftnode.Node.BrokenFiles]. If it is nil, they are unknown.
 	LostFiles func() map[ident.ShardID][]string
-	// Hardware tells of the machine; nil: not known. See ReadHardware.
+	// Hardware describes the machine; see [ReadHardware]. If it is nil, the hardware is unknown.
 	Hardware func() Hardware
-	// CardProblems tells what on the card with settings cannot be used; nil: nothing.
+	// CardProblems returns the problems with the settings on the SD card. If it is nil, there are
+	// none.
 	CardProblems func() []Translatable
-	// RepairedStateFiles are the small files that had gone bad, and were put right at the start.
+	// RepairedStateFiles lists the state files that were corrupt and were repaired at startup.
 	RepairedStateFiles []string
-	Wifi               func() Wifi // nil: there is none
-	// PublicName tells of the circle's public name, nil when it has none; nil: it has none.
+	Wifi               func() Wifi // nil if the box has no Wi-Fi
+	// PublicName describes the circle's public name. If the function is nil or returns nil, the
+	// circle has none.
 	PublicName func() *PublicName
-	// RejoinState tells whether this box was given up, which boxes that were ask to come home, and
-	// whether another side went on alone, too; nil: none of it.
+	// RejoinState reports whether this box was removed from the circle, which removed boxes ask to
+	// rejoin, and whether another side of the circle also took over. If it is nil, none of that
+	// applies.
 	RejoinState func() (*Expulsion, []RejoinRequest, *SplitBrain)
-	// SecretsExposed tells whether a box that is out still knows the circle's secrets; nil: no.
+	// SecretsExposed reports whether a box that has left the circle still knows the circle's
+	// secrets. If it is nil, none does.
 	SecretsExposed func() bool
-	// Departure tells whether this box has parted, or was called stolen; nil: it is in the circle.
+	// Departure reports whether this box has split from the circle or was declared stolen. If it is
+	// nil, the box is a member.
 	Departure func() *Departure
-	// Tickets are the invites for boxes that were made here; nil: none.
+	// Tickets returns the invitations for new boxes that this box issued. If it is nil, there are
+	// none.
 	Tickets func() []pair.IssuedTicket
-	// LANBoxes are the boxes that are reached on this box's own network; nil: none are.
+	// LANBoxes returns the boxes that this box reaches on its local network. If it is nil, there
+	// are none.
 	LANBoxes func() []ident.BoxID
 
-	Now    func() time.Time // nil: time.Now; its location is that of the words
-	Logger *slog.Logger     // nil: none
+	Now    func() time.Time // defaults to time.Now; its location is the time zone of reports
+	Logger *slog.Logger     // nil disables logging
 
-	// HistoryFile keeps how copies were, so that a box that was restarted knows it; empty: it forgets.
+	// HistoryFile is the path at which the replication history is saved, so that it survives a
+	// restart. If it is empty, the history is not saved.
 	HistoryFile string
 
-	// ReportMaxAge is how old a report may be that is given out again; 0: one second.
+	// ReportMaxAge is how long a report is cached. The default is one second.
 	ReportMaxAge time.Duration
-	// OfflineEventDelay is how long a house is silent before the diary says so; 0: two minutes.
+	// OfflineEventDelay is how long a house must be offline before an event is logged. The default
+	// is two minutes.
 	OfflineEventDelay time.Duration
 }
 
-// Monitor gives reports. It is safe for concurrent use.
+// Monitor collects facts about the circle and produces reports. It is safe for concurrent use.
 type Monitor struct {
 	cfg     Config
 	started time.Time
 
-	mu                sync.Mutex // guards what follows, and that one question is asked at a time
+	mu                sync.Mutex // guards the fields below and serializes report requests
 	cachedFacts       Facts
 	cachedAt          time.Time
-	cachedFingerprint string                      // changes of the circle that last knew of
-	cachedReports     map[*i18n.Translator]Report // of last, in the languages that were asked for
+	cachedFingerprint string                      // the circle fingerprint when cachedFacts were collected
+	cachedReports     map[*i18n.Translator]Report // reports of cachedFacts in the requested languages
 
-	recordedFacts  atomic.Pointer[Facts] // what the recorder saw last
+	recordedFacts  atomic.Pointer[Facts] // the facts that the recorder collected last
 	cachedStatuses atomic.Pointer[statusCache]
 
-	historyMu    sync.Mutex // guards what follows
+	historyMu    sync.Mutex // guards the fields below
 	history      History
-	savedHistory History // as the file has it
+	savedHistory History // the content of the history file
 	savedAt      time.Time
 
-	hardwareMu     sync.Mutex // guards hw and hardwareReadAt
+	hardwareMu     sync.Mutex // guards lastHardware and hardwareReadAt
 	lastHardware   Hardware
 	hardwareReadAt time.Time
 }
 
-// New returns a Watch.
+// New returns a [Monitor] and loads the saved history. It fails if cfg.Box or cfg.Node is unset.
 func New(cfg Config) (*Monitor, error) {
 	if cfg.Node == nil || cfg.Box == "" {
 		return nil, errors.New("status: incomplete config")
@@ -146,7 +183,7 @@ func New(cfg Config) (*Monitor, error) {
 	return m, nil
 }
 
-// Report asks all boxes in reach and says how the circle is, in the language of ctx. It
+// Report queries all reachable boxes and returns the state of the circle in the language of ctx. It
 // fails on a box that is in no circle.
 func (m *Monitor) Report(ctx context.Context) (Report, error) {
 	m.mu.Lock()
@@ -170,7 +207,8 @@ func (m *Monitor) Report(ctx context.Context) (Report, error) {
 	return r, nil
 }
 
-// UnconfirmedNeighbours are the boxes that seem to stand in this house; see Facts.UnconfirmedNeighbours.
+// UnconfirmedNeighbours returns the boxes that seem to be in this house; see
+// [Facts.UnconfirmedNeighbours].
 func (m *Monitor) UnconfirmedNeighbours(ctx context.Context) ([]BoxFacts, error) {
 	if _, err := m.Report(ctx); err != nil {
 		return nil, err
@@ -180,16 +218,18 @@ func (m *Monitor) UnconfirmedNeighbours(ctx context.Context) ([]BoxFacts, error)
 	return m.cachedFacts.UnconfirmedNeighbours(), nil
 }
 
-// circleFingerprint sums up who is in the circle, what the keeper of this box decided, and whom others refuse: a report from before a change is none any more.
+// circleFingerprint returns a string that changes with the roster, the settings of this box, and
+// the users whom other boxes refuse. A change invalidates the cached report.
 func (m *Monitor) circleFingerprint() (sum string) {
-	_ = m.cfg.Node.ViewCircleState(func(v circlestate.View) error { // without a circle, facts says so
+	_ = m.cfg.Node.ViewCircleState(func(v circlestate.View) error { // collectFacts reports a missing circle
 		sum = fmt.Sprint(v.Roster().Len(), v.BoxSettings(m.cfg.Box), refusalsFingerprint(v))
 		return nil
 	})
 	return sum
 }
 
-// collectFacts gathers them. What other boxes said less than so long ago will do, while nothing happens.
+// collectFacts collects the facts from all sources. While the circle is idle, it reuses statuses of
+// other boxes that are younger than maxAge.
 func (m *Monitor) collectFacts(ctx context.Context, maxAge time.Duration) (f Facts, err error) {
 	f = Facts{Started: m.started, Self: m.cfg.Box, InternetReachable: true}
 	err = m.cfg.Node.ViewCircleState(func(v circlestate.View) (err error) {
@@ -264,13 +304,15 @@ func (m *Monitor) collectFacts(ctx context.Context, maxAge time.Duration) (f Fac
 	return f, nil
 }
 
-// historySaveInterval is how often it is stored how copies are; news are stored within historyChangeSaveDelay.
+// The history is saved every historySaveInterval, or after historyChangeSaveDelay if its set of
+// replicas has changed.
 const (
 	historySaveInterval    = time.Hour
 	historyChangeSaveDelay = time.Minute
 )
 
-// updateHistory takes what was seen into the past, if the boxes were asked, and stores that now and then.
+// updateHistory adds f to the history if the other boxes were queried, saves the history if that is
+// due, and returns it.
 func (m *Monitor) updateHistory(f Facts, queried bool) History {
 	m.historyMu.Lock()
 	defer m.historyMu.Unlock()
@@ -283,7 +325,7 @@ func (m *Monitor) updateHistory(f Facts, queried bool) History {
 	return m.history
 }
 
-// saveHistory stores the past. The caller holds historyMu.
+// saveHistory writes the history to its file. The caller must hold historyMu.
 func (m *Monitor) saveHistory(now time.Time) {
 	if m.savedAt = now; m.cfg.HistoryFile == "" {
 		return
@@ -295,14 +337,14 @@ func (m *Monitor) saveHistory(now time.Time) {
 	m.savedHistory = m.history
 }
 
-// The room of a disk. Below DiskReserveBytes no files are taken any more, so that the box
-// itself goes on; it counts as full a little before.
+// Thresholds for free disk space. Below DiskReserveBytes the box accepts no more files, so that it
+// can keep running. The disk is reported as full slightly earlier, below DiskFullBytes.
 const (
 	DiskReserveBytes = 64 << 20
 	DiskFullBytes    = DiskReserveBytes + 16<<20
 )
 
-// ReadDiskSpace returns the room of the file system that holds dir.
+// ReadDiskSpace returns the capacity and free space of the file system that holds dir.
 func ReadDiskSpace(dir string) (DiskSpace, error) {
 	var st syscall.Statfs_t
 	if err := syscall.Statfs(dir, &st); err != nil {

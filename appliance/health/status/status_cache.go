@@ -10,16 +10,20 @@ import (
 	"redhen/raftnode"
 )
 
-// idleStatusMaxAge is for how long those who look by themselves, again and again, do not ask other boxes while nothing happens.
+// idleStatusMaxAge is how long background pollers may reuse the statuses of other boxes while the
+// circle is idle.
 const idleStatusMaxAge = 5 * time.Minute
 
-// statusCache is what the boxes said when they were asked last, this one first.
+// statusCache holds the statuses that the boxes returned when they were last queried. The status of
+// this box comes first.
 type statusCache struct {
 	queriedAt time.Time
 	boxes     []raftnode.Status
 }
 
-// CachedReport is Report for what looks all day, such as a light. While all is at rest, what only another box knows may be minutes old.
+// CachedReport is like [Monitor.Report], but is meant for callers that poll all day, such as a
+// status light. While the circle is idle, facts that only another box knows may be several minutes
+// old.
 func (m *Monitor) CachedReport(ctx context.Context) (Report, error) {
 	f, err := m.collectFacts(ctx, idleStatusMaxAge)
 	if err != nil {
@@ -29,8 +33,9 @@ func (m *Monitor) CachedReport(ctx context.Context) (Report, error) {
 	return BuildReport(f), nil
 }
 
-// boxStatuses returns what the boxes know of themselves. The others are not asked where they were at rest less than so long ago,
-// and this box has seen nothing happen since.
+// boxStatuses returns the status of each box that answers, and reports whether the other boxes were
+// queried. It uses the cache if that is younger than maxAge, all boxes were idle at the time, and
+// this box has seen no activity since.
 func (m *Monitor) boxStatuses(ctx context.Context, maxAge time.Duration) (list []raftnode.Status, queried bool, err error) {
 	now := m.cfg.Now()
 	if last := m.cachedStatuses.Load(); last != nil && m.cfg.LocalStatus != nil && now.Sub(last.queriedAt).Abs() < maxAge && allIdle(last.boxes) {
@@ -45,7 +50,8 @@ func (m *Monitor) boxStatuses(ctx context.Context, maxAge time.Duration) (list [
 	return list, true, err
 }
 
-// withLocalStatus returns the answers with a later one of this box. The clocks of the others have gone on as far as its own.
+// withLocalStatus returns the cached statuses with a newer status of this box. It advances the
+// clocks of the other boxes by as much as the local clock has advanced.
 func (a *statusCache) withLocalStatus(local raftnode.Status) []raftnode.Status {
 	list := []raftnode.Status{local}
 	for _, st := range a.boxes[1:] {
@@ -55,7 +61,7 @@ func (a *statusCache) withLocalStatus(local raftnode.Status) []raftnode.Status {
 	return list
 }
 
-// allIdle reports whether all boxes in reach have answered, and none has anything to do.
+// allIdle reports whether all reachable boxes have answered and none has work to do.
 func allIdle(boxes []raftnode.Status) bool {
 	if len(boxes) == 0 {
 		return false
@@ -66,12 +72,13 @@ func allIdle(boxes []raftnode.Status) bool {
 	})
 }
 
+// isShardBusy reports whether a shard has pending work, no leader or an error.
 func isShardBusy(sh raftnode.ShardStatus) bool {
 	return sh.MissingChunks || sh.PendingWrites > 0 || sh.Leader == "" || sh.FailureReason != "" || sh.HousekeepingError != "" || sh.Rollback.StillBehind || sh.Rollback.HasUnmergedBranch ||
 		sh.IsLeader && slices.ContainsFunc(sh.Members, func(m raftnode.MemberStatus) bool { return m.Online && !m.IsComplete() })
 }
 
-// withoutVolatileFields leaves out of a status what changes by itself.
+// withoutVolatileFields returns st without the fields that change even while the box is idle.
 func withoutVolatileFields(st raftnode.Status) raftnode.Status {
 	out := raftnode.Status{Boxes: slices.Clone(st.Boxes), Shards: slices.Clone(st.Shards)}
 	for i := range out.Boxes {

@@ -8,7 +8,8 @@ import (
 	"redhen/raftnode"
 )
 
-// Rule: who looks by itself asks other boxes only when something has happened here, is going on there, or after minutes.
+// A background poller queries other boxes only if something has happened locally, another box was
+// busy, or several minutes have passed.
 func TestMonitor_QueriesPeersOnlyOnActivity(t *testing.T) {
 	for _, tc := range []struct {
 		name                string

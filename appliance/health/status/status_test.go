@@ -20,17 +20,18 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// withEarlierFacts is what a box sees after it had seen something else, an hour ago.
+// withEarlierFacts returns f with a history in which the box observed the facts earlier one hour
+// before.
 func withEarlierFacts(f, earlier Facts) Facts {
 	earlier.Now = f.Now.Add(-time.Hour)
 	f.History = History{}.advance(earlier, newFactIndex(earlier))
 	return f
 }
 
-// TestSummary_AllSpaces: what a box says of all spaces, from what it sees and saw.
+// TestSummary_AllSpaces checks the summary of all spaces for various current and earlier facts.
 func TestSummary_AllSpaces(t *testing.T) {
 	two, three := healthyFacts(2), healthyFacts(3)
-	leaderless := func(f Facts) Facts { // as when too few are left to decide
+	leaderless := func(f Facts) Facts { // as if there were no quorum
 		for i := range f.BoxStatuses {
 			for s := range f.BoxStatuses[i].Shards {
 				f.BoxStatuses[i].Shards[s].IsLeader = false
@@ -70,7 +71,8 @@ func TestSummary_AllSpaces(t *testing.T) {
 	}
 }
 
-// TestSummary_NamesLeastSafeUser: of several people those are named whose files are less safe.
+// TestSummary_NamesLeastSafeUser checks that the overall summary names the users whose files are
+// least safe.
 func TestSummary_NamesLeastSafeUser(t *testing.T) {
 	f := healthyFacts(3)
 	f.Circle.Spaces = append(f.Circle.Spaces, SpaceFacts{ID: adaShard + 1, Name: "ben", OwnerName: "Ben Carter", WantedCopies: 3})
@@ -89,15 +91,16 @@ func TestSummary_NamesLeastSafeUser(t *testing.T) {
 	}
 }
 
-// factsWithLeaderChange is three houses with one thing changed at the leader of ada's files.
+// factsWithLeaderChange returns the facts of three healthy houses, with change applied to the
+// leader's status of ada's space.
 func factsWithLeaderChange(change func(*raftnode.ShardStatus)) Facts {
 	f := healthyFacts(3)
 	change(&f.BoxStatuses[0].Shards[1])
 	return f
 }
 
-// TestVerdict_SafeRequiresTwoHouses: whatever the facts, a box that remembers nothing says yes only
-// while two houses in reach have every byte of everybody's files.
+// TestVerdict_SafeRequiresTwoHouses checks that a box without history reports VerdictSafe exactly
+// if two reachable houses have all data of all users.
 func TestVerdict_SafeRequiresTwoHouses(t *testing.T) {
 	yes := 0
 	f := healthyFacts(3)
@@ -130,13 +133,14 @@ func TestConnection_Descriptions(t *testing.T) {
 	if d := cmp.Diff(want, got); d != "" {
 		t.Error(d)
 	}
-	if q := r.Houses[3].Boxes[0]; q.Known || !q.LastSeen.Equal(testNoon) { // the others hear it still
+	if q := r.Houses[3].Boxes[0]; q.Known || !q.LastSeen.Equal(testNoon) { // the other boxes still hear from it
 		t.Errorf("known %v, last seen %v", q.Known, q.LastSeen)
 	}
 }
 
-// TestReport_CountsVotingHouses: each of two, an odd number of more, at most five; and a circle is
-// settled only then, while the calm line is about copies alone.
+// TestReport_CountsVotingHouses checks the planned number of voting houses: both of two, and
+// otherwise an odd number of at most five. A circle is fully replicated only with all of those
+// voters, whereas the status summary depends only on the replicas.
 func TestReport_CountsVotingHouses(t *testing.T) {
 	for houses, want := range map[int]int{1: 1, 2: 2, 3: 3, 4: 3} {
 		f := healthyFacts(houses)
@@ -156,7 +160,7 @@ func TestReport_CountsVotingHouses(t *testing.T) {
 	}
 }
 
-// faultScenarios makes each fault of the table happen.
+// faultScenarios returns facts that trigger each fault rule, by fault code.
 func faultScenarios() map[FaultCode]Facts {
 	waits, salvaged := withOfflineBox(healthyFacts(2), 2), healthyFacts(1)
 	waits.BoxStatuses[0].Shards[1].FailureReason = raftnode.ErrLogLost.Error()
@@ -249,8 +253,8 @@ func faultScenarios() map[FaultCode]Facts {
 	return f
 }
 
-// TestFaults_GoldenText shows every row of the table as a person reads it. With
-// REDHEN_UPDATE=1 the golden file is written anew.
+// TestFaults_GoldenText compares the text of every fault, as a user reads it, with a golden file.
+// Set REDHEN_UPDATE=1 to rewrite the file.
 func TestFaults_GoldenText(t *testing.T) {
 	var got strings.Builder
 	scenarios := faultScenarios()
@@ -290,7 +294,8 @@ func checkGolden(t *testing.T, name, got string) {
 	}
 }
 
-// TestFaults_AvoidJargon: no text of a fault says what only we say, and none is left open.
+// TestFaults_AvoidJargon checks that every fault text is a sentence, uses no internal terms and has
+// no unfilled placeholder.
 func TestFaults_AvoidJargon(t *testing.T) {
 	banned := []string{"node", "quorum", "raft", "shard", "replica", "term", "peer", "cluster", "device", "error", "{", "}", "%!"}
 	for code, f := range faultScenarios() {
@@ -309,8 +314,9 @@ func TestFaults_AvoidJargon(t *testing.T) {
 	}
 }
 
-// TestFaults_StolenBoxIsReportedForAMonth: a circle without it is safe all the same; and a box that
-// is only said to be stolen is not called gone.
+// TestFaults_StolenBoxIsReportedForAMonth checks that a stolen box is reported for a month and that
+// the circle is safe without it. It also checks that a petition about a theft calls the box stolen
+// and not lost.
 func TestFaults_StolenBoxIsReportedForAMonth(t *testing.T) {
 	f := healthyFacts(3)
 	f.Circle.Thefts = []Theft{{Box: "Quay", House: "Quay", Since: testNoon.Add(-29 * 24 * time.Hour)}}
@@ -335,7 +341,7 @@ func TestFaults_NoneInHealthyCircle(t *testing.T) {
 	}
 }
 
-// TestReport_JSONFieldNames: scripts read these.
+// TestReport_JSONFieldNames pins the JSON field names of a report, because scripts read them.
 func TestReport_JSONFieldNames(t *testing.T) {
 	b, err := json.MarshalIndent(BuildReport(withOfflineBox(healthyFacts(3), 2)), "", "  ")
 	if err != nil {
@@ -388,7 +394,8 @@ func TestMonitor_ServesReportAndMetrics(t *testing.T) {
 	}
 }
 
-// TestNeighbours_EitherKeeperCanConfirm: one "in another house" counts at both boxes.
+// TestNeighbours_EitherKeeperCanConfirm checks that a confirmation by either keeper that two boxes
+// are in different houses counts for both boxes.
 func TestNeighbours_EitherKeeperCanConfirm(t *testing.T) {
 	f := healthyFacts(2)
 	f.LANBoxes = []ident.BoxID{boxID(2)}

@@ -8,17 +8,18 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// SafetyLevel is how the answer to "is everything safe?" looks before anybody reads it.
+// SafetyLevel is the coarse answer to "is everything safe?". The web pages show it as an icon next
+// to the summary text.
 type SafetyLevel string
 
-// The eggs.
+// The safety levels.
 const (
-	LevelSafe      SafetyLevel = "whole"  // two houses or more have everything
-	LevelUncertain SafetyLevel = "dashed" // one house has everything, or nobody knows just now
-	LevelCritical  SafetyLevel = "red"    // the last copy of several, or a loss
+	LevelSafe      SafetyLevel = "whole"  // at least two houses have all data
+	LevelUncertain SafetyLevel = "dashed" // only one house has all data, or the state is unknown
+	LevelCritical  SafetyLevel = "red"    // only the last of several replicas is left, or data is lost
 )
 
-// Verdict is the same as programs read it.
+// Verdict converts the safety level to the value that scripts read.
 func (e SafetyLevel) Verdict() Verdict {
 	switch e {
 	case LevelSafe:
@@ -29,29 +30,32 @@ func (e SafetyLevel) Verdict() Verdict {
 	return VerdictNotYetSafe
 }
 
-// SuggestedAction names the one thing that a reader of the calm line can do. The texts never change.
+// SuggestedAction identifies the single action that a status summary suggests to its reader. The
+// string values never change.
 type SuggestedAction string
 
-// What can be done.
+// The suggested actions.
 const (
 	ActionNone           SuggestedAction = ""
-	ActionInvite         SuggestedAction = "invite"    // a friend's box
-	ActionRescueLastCopy SuggestedAction = "help"      // the last copy is left
-	ActionShowLostFiles  SuggestedAction = "see-lost"  // which files are lost
+	ActionInvite         SuggestedAction = "invite"    // invite a friend's box
+	ActionRescueLastCopy SuggestedAction = "help"      // only the last replica is left
+	ActionShowLostFiles  SuggestedAction = "see-lost"  // show which files are lost
 	ActionFreeSpace      SuggestedAction = "make-room" // this house is full
 )
 
-// Summary is the calm line: how somebody's files are kept, and at most one small note beside it.
+// Summary is the one-line status summary. It says how safely a user's files are stored, with at
+// most one short note.
 type Summary struct {
 	Safety SafetyLevel     `json:"egg"`
 	Text   string          `json:"text"`
 	Note   string          `json:"note,omitempty"`
 	Action SuggestedAction `json:"do,omitempty"`
-	// completeHouses counts those that have everything.
+	// completeHouses is the number of houses that have all data.
 	completeHouses int
 }
 
-// LinksToFault reports whether the line says what a fault says, and has a button that leads to it.
+// LinksToFault reports whether the summary already describes the fault and offers a button that
+// leads to it.
 func (c Summary) LinksToFault(f Fault) bool {
 	return slices.Contains(map[SuggestedAction][]FaultCode{
 		ActionRescueLastCopy: {CodeSingleHouse, CodeLastCopyEvictionPending, CodeLastCopy, CodeNoSpaceForSecondCopy},
@@ -60,82 +64,94 @@ func (c Summary) LinksToFault(f Fault) bool {
 	}[c.Action], f.Code)
 }
 
-// Replication is all that the calm line is made of: how the files of one person are kept.
+// Replication describes how the files of one user are replicated. It is the only input of the
+// status summary.
 type Replication struct {
 	Now          time.Time
 	Houses       []HouseReplica
-	WantedCopies int // copies
-	// LostFiles counts the files that no house has the bytes of, though all were asked; Some: nobody counted.
+	WantedCopies int // the desired number of replicas
+	// LostFiles is the number of files whose content no house has, although all houses were asked.
+	// It is UnknownCount if the files were not counted.
 	LostFiles int
-	// OnlyPhotosLost: all of them are pictures.
+	// OnlyPhotosLost is set if all lost files are images.
 	OnlyPhotosLost bool
-	// CatalogDamaged: not all of the list of the files can be read, and no other house has it.
+	// CatalogDamaged is set if part of the catalog is unreadable and no other house has that part.
 	CatalogDamaged bool
-	// NoReplicaLeft: no house has them any more. Last is the only one that will keep them. Crowded: no second one has room.
+	// NoReplicaLeft is set if no house has the files any more. NoSecondHouseFits is set if no
+	// second house has enough free space for them. LastHouse names the only house that will keep
+	// them.
 	NoReplicaLeft, NoSecondHouseFits bool
 	LastHouse                        string
-	// FullHouses are the houses that have no room for a copy, Helpers their keepers.
+	// FullHouses lists the houses that have no free space for a replica. FullHouseKeepers names
+	// their keepers.
 	FullHouses       []string
 	FullHouseKeepers string
-	// LastEviction is the last of the copies under notice, zero when there is none. Staying are the willing houses. Ending: no copy stays.
+	// LastEviction is the pending eviction that ends last, or the zero value if there is none.
+	// StayingHouses lists the houses that are willing to hold the files. AllEvicted is set if no
+	// replica will remain.
 	LastEviction  PendingEviction
 	StayingHouses []string
 	AllEvicted    bool
-	// JustStarted: this box has just started, there are others, and it heard none.
+	// JustStarted is set if this box has just started and has not yet heard from any of the other
+	// boxes.
 	JustStarted bool
-	// UnreplicatedWrites counts the acknowledged changes that only one house has.
+	// UnreplicatedWrites is the number of acknowledged changes that only one house has.
 	UnreplicatedWrites int
-	// Unconfirmed is set when no leader has compared the copies lately, so that a house that
-	// answers may lack what the others acknowledged.
+	// Unconfirmed is set if no leader has compared the replicas recently. A reachable house may
+	// then lack writes that other houses acknowledged.
 	Unconfirmed   bool
 	LocalDiskFull bool // nothing can be added at this house
-	// SingleHouse: the circle has no other house. Keeper: whoever reads this keeps a box, and can invite one.
+	// SingleHouse is set if the circle has no other house. ReaderIsKeeper is set if the reader of
+	// the summary is a keeper and can therefore invite a box.
 	SingleHouse, ReaderIsKeeper bool
 }
 
-// UnknownCount stands for a number of files that nobody counted.
+// UnknownCount stands for a number of files that were not counted.
 const UnknownCount = -1
 
-// HouseReplica is how one house keeps them.
+// HouseReplica describes the state of a user's files in one house.
 type HouseReplica struct {
 	House        string
-	IsLocal      bool      // this box stands there
-	LastComplete time.Time // when it had everything last; zero: never yet
-	Gone         bool      // there is no copy any more, or none that can become whole
-	OfflineSince time.Time // silent since then; zero: in reach
-	// PercentDone is how much of a first copy is there, in per cent, Left how long the rest takes; zero: not known.
+	IsLocal      bool      // this box is in the house
+	LastComplete time.Time // when the house last had all data; zero if never
+	Gone         bool      // the replica was removed or cannot become complete
+	OfflineSince time.Time // zero if the house is reachable
+	// PercentDone is the progress of the initial copy. TimeLeft estimates how long the rest takes.
+	// Zero means unknown.
 	PercentDone int
 	TimeLeft    time.Duration
 }
 
-// The bounds of the calm line.
+// Time limits of the status summary.
 const (
-	// backupGracePeriod is how long a house that answers still counts after it last had everything. It
-	// covers writes in flight. With recordInterval it stays below the 30 s that the manual promises.
+	// backupGracePeriod is how long a reachable house still counts as a backup after it last had
+	// all data. The period covers writes in flight. Together with recordInterval it stays below the
+	// 30 s that the manual promises.
 	backupGracePeriod = 10 * time.Second
-	askKeeperAfter    = 24 * time.Hour     // people are asked to look after an offline house
-	presumeLostAfter  = 7 * 24 * time.Hour // an offline house counts as gone
-	offlineFaultDelay = 5 * time.Minute    // a shorter silence is in the line, but is not shown as a fault
+	askKeeperAfter    = 24 * time.Hour     // users are asked to check on an offline house
+	presumeLostAfter  = 7 * 24 * time.Hour // an offline house counts as lost
+	offlineFaultDelay = 5 * time.Minute    // a shorter outage appears in the summary but not as a fault
 )
 
-// countsAsBackup reports whether the house answers and holds everything that was acknowledged.
+// countsAsBackup reports whether the house is reachable and holds every acknowledged write.
 func (h HouseReplica) countsAsBackup(now time.Time) bool {
 	// mutant: an offline house counts as a backup
 	return !h.Gone && h.OfflineSince.IsZero() && !h.LastComplete.IsZero() && now.Sub(h.LastComplete).Abs() < backupGracePeriod
 }
 
-// isPresumedLost: what it had will hardly come back.
+// isPresumedLost reports whether the replica in the house is unlikely to come back.
 func (h HouseReplica) isPresumedLost(now time.Time) bool {
 	return h.Gone || !h.OfflineSince.IsZero() && now.Sub(h.OfflineSince) >= presumeLostAfter
 }
 
-// houseGroups are the houses, by what the line asks.
+// houseGroups groups the houses by the criteria that the status summary uses. A house can be in
+// more than one group.
 type houseGroups struct {
-	complete         []HouseReplica // they count
-	formerlyComplete []HouseReplica // formerlyComplete everything once, and count no more
-	presumedLost     int            // of those
-	syncing          []HouseReplica // in reach, with a part
-	offline          []HouseReplica // offline
+	complete         []HouseReplica // count as a backup
+	formerlyComplete []HouseReplica // formerlyComplete all data once but do not count as a backup
+	presumedLost     int            // how many of formerlyComplete are presumed lost
+	syncing          []HouseReplica // reachable, with part of the data
+	offline          []HouseReplica
 }
 
 func (k Replication) groupHouses() (s houseGroups) {
@@ -160,8 +176,9 @@ func (k Replication) groupHouses() (s houseGroups) {
 	return s
 }
 
-// Summarize says how safe the files are. It is the one rule for that: the first row that fits is
-// said, and nothing but these facts changes it. all is what people call the files: "All yours".
+// Summarize returns the status summary for the files. It is the only implementation of that rule:
+// the first matching case wins, and the result depends on nothing but the receiver. The argument
+// subject is the translated phrase for the files, such as "All yours".
 func (k Replication) Summarize(tr *i18n.Translator, subject string) Summary {
 	c := k.baseSummary(tr, subject)
 	if k.LocalDiskFull && (c.Safety == LevelSafe || c.Safety == LevelUncertain && c.Note == "") {
@@ -174,7 +191,7 @@ func (k Replication) Summarize(tr *i18n.Translator, subject string) Summary {
 	return c
 }
 
-// baseSummary is the first that fits.
+// baseSummary returns the summary of the first case that matches.
 func (k Replication) baseSummary(tr *i18n.Translator, subject string) Summary {
 	s := k.groupHouses()
 	n := len(s.complete)
@@ -230,7 +247,7 @@ func (k Replication) baseSummary(tr *i18n.Translator, subject string) Summary {
 		return line(LevelUncertain, "calm.unknown").withNote(k.offlineNote(tr, s))
 	case n == 1 && len(s.syncing) > 0:
 		return line(LevelUncertain, "calm.growing", "where", describeLocation(tr, s.complete[0]), "house", s.syncing[0].House).withNote(strings.TrimSpace(k.describeProgress(tr, s) + " " + k.offlineNote(tr, s)))
-	case n == 1 && len(s.offline) > 0: // it went away before it had everything
+	case n == 1 && len(s.offline) > 0: // the house went offline before it had all data
 		return line(LevelUncertain, "calm.growing", "where", describeLocation(tr, s.complete[0]), "house", s.offline[0].House).withNote(k.offlineNote(tr, s))
 	case n == 1 && len(k.Houses) == 1 && k.SingleHouse && k.ReaderIsKeeper && k.WantedCopies > 1:
 		c := line(LevelUncertain, "calm.alone", "where", describeLocation(tr, s.complete[0]))
@@ -248,7 +265,7 @@ func (k Replication) baseSummary(tr *i18n.Translator, subject string) Summary {
 	return line(LevelUncertain, "calm.unknown").withNote(k.offlineNote(tr, s))
 }
 
-// offlineNote names the houses that are offline, if there are any.
+// offlineNote returns a note that names the offline houses, or "" if there are none.
 func (k Replication) offlineNote(tr *i18n.Translator, s houseGroups) string {
 	note := k.describeOffline(tr, s.offline)
 	if long, _ := partitionHouses(s.offline, func(h HouseReplica) bool { return k.Now.Sub(h.OfflineSince) >= askKeeperAfter }); len(long) > 0 {
@@ -257,7 +274,7 @@ func (k Replication) offlineNote(tr *i18n.Translator, s houseGroups) string {
 	return note
 }
 
-// safeLevelNote is the small note beside a whole egg; most of the time there is none.
+// safeLevelNote returns the note for a summary with LevelSafe. It is usually empty.
 func (k Replication) safeLevelNote(tr *i18n.Translator, s houseGroups) string {
 	switch {
 	case k.evictionNote(tr) != "":
@@ -277,7 +294,8 @@ func (c Summary) withNote(note string) Summary {
 	return c
 }
 
-// lastKnownComplete are the houses that had everything when this box heard of others last.
+// lastKnownComplete returns the houses that had all data when this box last heard from other
+// houses.
 func (k Replication) lastKnownComplete() (list []HouseReplica) {
 	heard := time.Time{}
 	for _, h := range k.Houses {
@@ -293,7 +311,8 @@ func (k Replication) lastKnownComplete() (list []HouseReplica) {
 	return list
 }
 
-// latestRemoteComplete is when the others were heard last.
+// latestRemoteComplete returns the latest time at which a house other than this one was seen to
+// have all data.
 func latestRemoteComplete(list []HouseReplica) (t time.Time) {
 	for _, h := range list {
 		if !h.IsLocal && h.LastComplete.After(t) {
@@ -303,7 +322,8 @@ func latestRemoteComplete(list []HouseReplica) (t time.Time) {
 	return t
 }
 
-// describeOffline says who is away since when; of several the longest absence is told.
+// describeOffline says which houses are offline and since when. For several houses it gives the
+// longest outage.
 func (k Replication) describeOffline(tr *i18n.Translator, list []HouseReplica) string {
 	var names []string
 	since := k.Now
@@ -319,7 +339,8 @@ func (k Replication) describeOffline(tr *i18n.Translator, list []HouseReplica) s
 	return tr.Translate("calm.away", "n", len(names), "houses", tr.JoinList(names), "since", tr.FormatRelativeTime(since, k.Now))
 }
 
-// describeProgress says how far the next copy is.
+// describeProgress describes the progress of the next replica that is being filled. It returns ""
+// if the progress is unknown.
 func (k Replication) describeProgress(tr *i18n.Translator, s houseGroups) string {
 	if len(s.syncing) == 0 || s.syncing[0].PercentDone == 0 {
 		return ""
@@ -331,7 +352,8 @@ func (k Replication) describeProgress(tr *i18n.Translator, s houseGroups) string
 	return tr.Translate("calm.done.left", "percent", h.PercentDone, "house", h.House, "left", tr.FormatDuration(h.TimeLeft))
 }
 
-// describeLocation is "here", or the name of the house.
+// describeLocation returns the translated phrase "here" for this house, and a phrase with the house
+// name otherwise.
 func describeLocation(tr *i18n.Translator, h HouseReplica) string {
 	if h.IsLocal {
 		return tr.Translate("calm.here")
@@ -339,6 +361,7 @@ func describeLocation(tr *i18n.Translator, h HouseReplica) string {
 	return tr.Translate("calm.at", "house", h.House)
 }
 
+// partitionHouses divides list into the houses that satisfy the predicate and those that do not.
 func partitionHouses(list []HouseReplica, match func(HouseReplica) bool) (yes, no []HouseReplica) {
 	for _, h := range list {
 		if match(h) {

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// The houses of the table: each line is one fact about a house.
+// localReplica returns the replica in the local house, which last had all data the given time ago.
+// The helpers below build the other house states for the test table.
 func localReplica(age time.Duration) HouseReplica {
 	return HouseReplica{House: "Mill Lane", IsLocal: true, LastComplete: testNoon.Add(-age)}
 }
@@ -24,7 +25,7 @@ func removedReplica(house string) HouseReplica {
 
 const day = 24 * time.Hour
 
-// TestSummary_AllCases: the whole rule for "is everything safe?", row by row.
+// TestSummary_AllCases checks every case of the rule that answers "is everything safe?".
 func TestSummary_AllCases(t *testing.T) {
 	replication := func(houses ...HouseReplica) Replication {
 		return Replication{Now: testNoon, WantedCopies: 3, Houses: houses, ReaderIsKeeper: true}

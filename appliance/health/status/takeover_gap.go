@@ -9,11 +9,12 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// eventTakeoverGap is the event that says from when writes may be missing after a takeover. It has "since".
+// eventTakeoverGap is the event that records from when writes may be missing after a takeover. Its
+// attribute is "since".
 const eventTakeoverGap = "takeover-gap"
 
-// upToDateUntil returns the last time at which this house is known to have had everything that the
-// other houses had. It is zero if that is not known.
+// upToDateUntil returns the last time at which this house is known to have had all data of the
+// other houses. It returns the zero time if that is unknown.
 func (r Report) upToDateUntil() (until time.Time) {
 	for _, k := range r.replication {
 		i := slices.IndexFunc(k.Houses, func(h HouseReplica) bool { return h.IsLocal })
@@ -30,7 +31,8 @@ func (r Report) upToDateUntil() (until time.Time) {
 	return until
 }
 
-// DescribeTakeoverGap says from when writes may be missing if this house goes on without the offline ones.
+// DescribeTakeoverGap returns a sentence that says from when writes may be missing if this house
+// continues without the offline houses.
 func (r Report) DescribeTakeoverGap(tr *i18n.Translator) string {
 	until := r.upToDateUntil()
 	if until.IsZero() {
@@ -39,7 +41,8 @@ func (r Report) DescribeTakeoverGap(tr *i18n.Translator) string {
 	return tr.Translate("brief.gap", "since", tr.FormatRelativeTime(until, r.Time))
 }
 
-// takeoverGapEvent returns the event that follows a recent takeover, unless the log has it already.
+// takeoverGapEvent returns the event that follows a recent takeover. It returns false if there is
+// nothing to record or the log already has the event.
 func takeoverGapEvent(r Report, eventLog []circlestate.Event) (circlestate.Event, bool) {
 	last, until := newestEvent(eventLog, "", eventTakeover, eventTakeoverGap), r.upToDateUntil()
 	if last == nil || last.Type == eventTakeoverGap || until.IsZero() || until.UnixMilli() > last.Time || r.Time.Sub(timeFromMillis(last.Time)) > takeoverWindow {

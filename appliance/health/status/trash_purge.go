@@ -6,13 +6,16 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// earlyPurgeLevel is the level of formats from which removed files make room before their time.
+// earlyPurgeLevel is the first format level at which files are purged from the trash early to free
+// space.
 const earlyPurgeLevel = 2
 
-// blocksEarlyPurge reports whether they do not until this box is updated.
+// blocksEarlyPurge reports whether this box must be updated before the circle can purge the trash
+// early.
 func (b BoxFacts) blocksEarlyPurge() bool { return b.Outdated && b.FormatLevel < earlyPurgeLevel }
 
-// EarlyPurgeEvents returns the newest lines of the diary about a person's removed files that went to make room.
+// EarlyPurgeEvents returns up to limit events about files of the given user that were purged from
+// the trash to free space, newest first.
 func (m *Monitor) EarlyPurgeEvents(owner ident.AccountID, tr *i18n.Translator, limit int) (lines []EventLine, err error) {
 	err = m.cfg.Node.ViewCircleState(func(v circlestate.View) error {
 		for _, e := range v.Events(circlestate.MaxEvents) {

@@ -7,19 +7,21 @@ import (
 	"redhen/provision/ident"
 )
 
-// VisibleFaults are the faults that a person reads, the gravest first. What the calm line says already,
-// what heals within minutes, and what only a keeper can mend, is left out; Faults has it all,
-// for programs.
+// VisibleFaults returns the faults to show to a user, most severe first. It omits faults that the
+// status summary already covers and faults that heal within minutes. For a user who is not a
+// keeper, it also omits faults that only a keeper can fix. [Report.Faults] has the complete list,
+// for scripts.
 func (r Report) VisibleFaults(keeper bool) []Fault { return r.VisibleFaultsFor("", keeper) }
 
-// VisibleFaultsFor is Told with what concerns the space of a name.
+// VisibleFaultsFor is like [Report.VisibleFaults], but also returns the faults that concern the
+// named space or user.
 func (r Report) VisibleFaultsFor(name string, keeper bool) (list []Fault) {
 	for _, f := range r.Faults {
 		if !r.isVisible(f, keeper) && !f.affectsUser(name) {
 			continue
 		}
 		if isOutageCode(f.Code) && r.Summary.Safety != LevelCritical {
-			f.Severity = SeverityInfo // the line says how many houses have everything, and the tone stays calm
+			f.Severity = SeverityInfo // the summary already says how many houses have all data, so do not alarm
 		}
 		list = append(list, f)
 	}
@@ -27,19 +29,20 @@ func (r Report) VisibleFaultsFor(name string, keeper bool) (list []Fault) {
 	return list
 }
 
-// isOutageCode: the fault is that a house is not heard.
+// isOutageCode reports whether the fault means that a house is unreachable.
 func isOutageCode(c FaultCode) bool {
 	return c == CodeIsolated || c == CodePartitioned || c == CodeHouseOffline
 }
 
+// isVisible reports whether a fault is shown to keepers or, if keeper is false, to all users.
 func (r Report) isVisible(f Fault, keeper bool) bool {
 	switch f.Code {
-	case CodeReplicasNotVoting, CodeReplicasSyncing, CodeWritesUnreplicated, CodeReplicationUnknown: // they heal, and the calm line tells of copies
+	case CodeReplicasNotVoting, CodeReplicasSyncing, CodeWritesUnreplicated, CodeReplicationUnknown: // these heal, and the summary covers the replicas
 		return false
 	case CodeSingleHouse:
 		return keeper && r.Summary.Safety == LevelCritical
 	case CodeIsolated, CodePartitioned, CodeHouseOffline, CodeDataMissing:
-		if f.Code == CodeDataMissing && len(f.Spaces) > 0 { // nobody is waited for
+		if f.Code == CodeDataMissing && len(f.Spaces) > 0 { // not waiting for an offline house
 			return keeper
 		}
 		if f.Code == CodeIsolated && r.Safe != VerdictSafe && r.Time.Sub(f.Since) >= isolationFaultDelay && !r.hasJustStarted() {
@@ -55,7 +58,7 @@ func (r Report) isVisible(f Fault, keeper bool) bool {
 	return keeper
 }
 
-// IsBoxOffline reports whether a box has not been heard for more than some minutes.
+// IsBoxOffline reports whether a box has been unreachable for at least offlineFaultDelay.
 func (r Report) IsBoxOffline(box ident.BoxID) bool {
 	for _, h := range r.Houses {
 		for _, b := range h.Boxes {
@@ -67,10 +70,11 @@ func (r Report) IsBoxOffline(box ident.BoxID) bool {
 	return false
 }
 
-// isolationFaultDelay is how long a box may reach no other house before people are told what to do.
+// isolationFaultDelay is how long a box may be cut off from all other houses before users are told
+// what to do.
 const isolationFaultDelay = time.Minute
 
-// hasJustStarted reports whether this box has just started and has not heard another one yet.
+// hasJustStarted reports whether this box has just started and has not yet heard from another box.
 func (r Report) hasJustStarted() bool {
 	return slices.ContainsFunc(r.replication, func(k spaceReplication) bool { return k.JustStarted })
 }

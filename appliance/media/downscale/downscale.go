@@ -1,5 +1,5 @@
-// Package downscale makes a small JPEG of the bytes of a picture, whatever its format: JPEG,
-// HEIC, PNG, GIF, WebP, or a film in HEVC. It does as little work as the size allows.
+// Package downscale creates JPEG thumbnails from JPEG, HEIC, PNG, GIF and WebP images and from HEVC
+// videos. It does as little work as the requested size allows.
 package downscale
 
 import (
@@ -14,18 +14,19 @@ import (
 )
 
 const (
-	// maxDecoderBytes is how many bytes the decoders of JPEG and HEVC may hold.
+	// maxDecoderBytes is the amount of memory that the JPEG and HEVC decoders may use.
 	maxDecoderBytes = 128 << 20
-	// minResolutionFraction is the part of the pixels that are asked for, along a side, which will do. Nobody sees
-	// the difference, and phones just miss what apps ask for: 240 for 256, 2016 for 2048.
+	// minResolutionFraction is the fraction of the requested width or height that a source must
+	// provide. The difference is not visible, and photos from phones fall just short of what apps
+	// request: 240 pixels for 256, or 2016 for 2048.
 	minResolutionFraction = 0.9
 )
 
-// Thumbnail returns the small picture of a file. It may take 220 MB of memory and many
-// seconds: callers run one at a time.
+// Thumbnail returns a JPEG thumbnail of an image or video file. It may use 220 MB of memory and
+// take many seconds, so callers should make one call at a time.
 func Thumbnail(file *io.SectionReader, size resample.Size) ([]byte, error) {
 	var head [8]byte
-	file.ReadAt(head[:], 0) // what cannot be read is of no format
+	file.ReadAt(head[:], 0) // an unreadable header matches no format
 	switch string(head[4:]) {
 	case "ftyp", "moov", "mdat", "wide":
 		return thumbnailFromHEVC(file, size)
@@ -43,7 +44,8 @@ func thumbnailFromJPEG(file *io.SectionReader, size resample.Size) ([]byte, erro
 	if err != nil {
 		return nil, err
 	}
-	// The preview in its Exif is never used: editors often leave that of the unedited picture.
+	// The Exif thumbnail is never used, because editors often keep the thumbnail of the unedited
+	// image.
 	f := resample.New(p.Width, p.Height, resample.ExifOrientation(exifOrientation(p.Exif)), size)
 	if err := p.Decode(minResolutionFraction*f.ScaleFactor(), maxDecoderBytes, func(plane int, stepX, stepY float64) func([]byte) {
 		return f.NewPlaneScaler(plane, stepX, stepY).WriteRow
@@ -53,7 +55,7 @@ func thumbnailFromJPEG(file *io.SectionReader, size resample.Size) ([]byte, erro
 	return f.EncodeJPEG(srgb.ColorSpace{ICCProfile: p.ICCProfile}), nil
 }
 
-// thumbnailFromFullDecode is for formats that are decoded whole.
+// thumbnailFromFullDecode returns a thumbnail for the formats that must be decoded at full size.
 func thumbnailFromFullDecode(file *io.SectionReader, size resample.Size) ([]byte, error) {
 	if file.Size() > safeimage.MaxBytes {
 		return nil, safeimage.ErrTooLarge

@@ -31,8 +31,8 @@ func newSectionReader(b []byte) *io.SectionReader {
 	return io.NewSectionReader(bytes.NewReader(b), 0, int64(len(b)))
 }
 
-// describeCorners tells the size of a file's small picture, and if its corners are red, green, blue or
-// white as the test files paint them: those above, then those below.
+// describeCorners returns the size of a file's thumbnail and one letter for the colour of each
+// corner, top row first. The test images use red, green, blue and white.
 func describeCorners(t *testing.T, file []byte, side int) string {
 	t.Helper()
 	b, err := Thumbnail(newSectionReader(file), resample.Size{Width: side, Height: side})
@@ -45,7 +45,7 @@ func describeCorners(t *testing.T, file []byte, side int) string {
 	}
 	w, h := img.Bounds().Dx(), img.Bounds().Dy()
 	got := fmt.Sprintf("%dx%d ", w, h)
-	colourLetters := map[[3]uint32]string{{22, 3, 3}: "r", {3, 22, 3}: "g", {3, 3, 22}: "b", {22, 22, 22}: "w"} // in tens, to within 8
+	colourLetters := map[[3]uint32]string{{22, 3, 3}: "r", {3, 22, 3}: "g", {3, 3, 22}: "b", {22, 22, 22}: "w"} // channel values in tens, with a tolerance of 8
 	for i := range 4 {
 		var sum [3]uint32
 		for j := range 16 {
@@ -58,6 +58,7 @@ func describeCorners(t *testing.T, file []byte, side int) string {
 	return got
 }
 
+// quantizeChannel returns 3 or 22 if v is within 8 of 30 or 220, and 0 otherwise.
 func quantizeChannel(v uint32) uint32 {
 	for _, level := range []uint32{30, 220} {
 		if level-8 <= v && v <= level+8 {
@@ -89,7 +90,7 @@ func TestThumbnail_FullyDecodedFormats(t *testing.T) {
 	}
 }
 
-// redBlueImage is a picture whose left half is red and whose right half is blue.
+// redBlueImage returns an image whose left half is red and whose right half is blue.
 func redBlueImage(width, height int) image.Image {
 	img := image.NewRGBA(image.Rect(0, 0, width, height))
 	for y := range height {
@@ -109,10 +110,10 @@ func encodeJPEG(t testing.TB, img image.Image) []byte {
 	return b.Bytes()
 }
 
-// The tags that say where the preview in an Exif is.
+// The tags that give the offset and length of an Exif thumbnail.
 const tagThumbnailOffset, tagThumbnailLength = 0x0201, 0x0202
 
-// withExif puts an Exif part into a photo: how it is turned, and a small picture.
+// withExif inserts an Exif segment with an orientation and a thumbnail into a JPEG.
 func withExif(jpegData []byte, order binary.ByteOrder, orientation uint16, thumb []byte) []byte {
 	tiff := []byte("MM\x00*\x00\x00\x00\x08")
 	put16, put32 := binary.BigEndian.AppendUint16, binary.BigEndian.AppendUint32
@@ -132,7 +133,8 @@ func withExif(jpegData []byte, order binary.ByteOrder, orientation uint16, thumb
 	return append(append(bytes.Clone(jpegData[:2]), append(part, body...)...), jpegData[2:]...)
 }
 
-// edgeColours tells which of the two colours is left, right, above and below in a small picture.
+// edgeColours returns "r" for red or "b" for blue for each of the left, right, top and bottom edges
+// of a thumbnail.
 func edgeColours(t *testing.T, b []byte) (got string) {
 	t.Helper()
 	img, err := jpeg.Decode(bytes.NewReader(b))
@@ -175,7 +177,8 @@ func TestThumbnail_JPEGAndPNG(t *testing.T) {
 	}
 }
 
-// TestThumbnail_UsesExifOrientationButNotExifThumbnail: a photo is shown upright, and never by the preview inside it, which may be of the unedited picture.
+// TestThumbnail_UsesExifOrientationButNotExifThumbnail checks that a photo is shown upright. It
+// also checks that the Exif thumbnail, which may show the unedited image, is never used.
 func TestThumbnail_UsesExifOrientationButNotExifThumbnail(t *testing.T) {
 	tall := encodeJPEG(t, redBlueImage(300, 300))
 	for orientation, want := range map[uint16]string{1: "rb", 2: "br", 3: "br", 4: "rb"} {
@@ -221,15 +224,16 @@ func FuzzOf(f *testing.F) {
 		if orientation := exifOrientation(extractJPEGExif(b)); orientation < 1 || orientation > 8 {
 			t.Errorf("turn %d", orientation)
 		}
-		findWebPChunk(b, "ICCP") // must return
+		findWebPChunk(b, "ICCP") // must not panic or hang
 		if c, _, err := image.DecodeConfig(bytes.NewReader(b)); err == nil && c.Width*c.Height > 1<<18 {
-			return // right, and slow
+			return // valid, but too slow for fuzzing
 		}
-		squareThumbnail(b) // must return
+		squareThumbnail(b) // must not panic or hang
 	})
 }
 
-// TestThumbnail_RejectsZeroFilledJPEG, as one does whose card was pulled, is no picture.
+// TestThumbnail_RejectsZeroFilledJPEG checks that a photo that ends in zeros, as after pulling out
+// an SD card, gets no thumbnail.
 func TestThumbnail_RejectsZeroFilledJPEG(t *testing.T) {
 	for _, head := range []string{"\xff\xd8\xff\xe1", "\xff\xd8\xff\xe0\x00\x01"} {
 		if _, err := squareThumbnail(append([]byte(head), make([]byte, 100)...)); err == nil {

@@ -5,14 +5,15 @@ import (
 	"encoding/binary"
 )
 
-// Tags of Exif 2.32, in TIFF 6.0.
+// Constants for reading Exif 2.32 data, which uses the TIFF 6.0 format.
 const (
-	tagOrientation = 0x0112 // orientation
+	tagOrientation = 0x0112
 
 	maxIFDEntries = 512
 )
 
-// exifOrientation finds how a photo is turned, 1 for upright.
+// exifOrientation returns the Exif orientation, from 1 to 8. It returns 1 (upright) if the value is
+// missing or invalid.
 func exifOrientation(tiff []byte) (orientation int) {
 	if len(tiff) < 8 {
 		return 1
@@ -31,7 +32,8 @@ func exifOrientation(tiff []byte) (orientation int) {
 	return orientation
 }
 
-// extractJPEGExif is the Exif part of a JPEG, nil when it has none before its picture begins.
+// extractJPEGExif returns the payload of a JPEG's Exif segment, or nil if there is none before the
+// image data.
 func extractJPEGExif(b []byte) []byte {
 	if !bytes.HasPrefix(b, []byte("\xff\xd8")) {
 		return nil
@@ -49,8 +51,9 @@ func extractJPEGExif(b []byte) []byte {
 	return nil
 }
 
-// readIFD reads the entries of one directory whose value is a number, as their four bytes
-// stand, and where the next directory is.
+// readIFD reads the TIFF image file directory (IFD) at the given offset. It returns the raw
+// four-byte value field of each entry by tag, which is meaningful for numeric values, and the
+// offset of the next IFD.
 func readIFD(tiff []byte, order binary.ByteOrder, offset uint32) (values map[uint16]uint32, next uint32) {
 	if offset == 0 || uint64(offset)+2 > uint64(len(tiff)) {
 		return nil, 0

@@ -19,11 +19,13 @@ import (
 	"redhen/appliance/media/srgb"
 )
 
-// SupportsHEVC says whether this program decodes HEIC and films in HEVC.
+// SupportsHEVC reports whether this build decodes HEIC images and HEVC videos.
 const SupportsHEVC = true
 
 const maxDecodeWorkers = 3
 
+// thumbnailFromHEVC returns a thumbnail of a HEIC image or of the first frame of an HEVC video. It
+// decodes an embedded thumbnail instead if one is large enough.
 func thumbnailFromHEVC(file *io.SectionReader, size resample.Size) ([]byte, error) {
 	p, err := heif.Open(file)
 	if err != nil {
@@ -40,12 +42,13 @@ func thumbnailFromHEVC(file *io.SectionReader, size resample.Size) ([]byte, erro
 	}
 	b, err := thumbnailFromTiles(p, p, size)
 	if n := len(p.Thumbnails); n > 0 && (errors.Is(err, hevc.ErrTooLarge) || errors.Is(err, hevc.ErrUnsupported)) {
-		return thumbnailFromTiles(p.Thumbnails[n-1], p.Thumbnails[n-1], size) // better too small than none
+		return thumbnailFromTiles(p.Thumbnails[n-1], p.Thumbnails[n-1], size) // a thumbnail that is too small is better than none
 	}
 	return b, err
 }
 
-// thumbnailFromTiles makes the small picture of the whole from p, which is the whole or a copy. It holds one row of tiles.
+// thumbnailFromTiles returns a thumbnail of the image primary by decoding p, which is either
+// primary itself or one of its embedded thumbnails. It keeps only one row of tiles in memory.
 func thumbnailFromTiles(p, primary *heif.Picture, size resample.Size) ([]byte, error) {
 	f := resample.New(primary.Crop.Dx(), primary.Crop.Dy(), primary.Orientation, size)
 	var m *tileStitcher
@@ -71,7 +74,8 @@ func thumbnailFromTiles(p, primary *heif.Picture, size resample.Size) ([]byte, e
 	return f.EncodeJPEG(colours), nil
 }
 
-// decodeTileRow leaves one core to the box.
+// decodeTileRow decodes a row of tiles in parallel. It leaves one CPU core free for the rest of the
+// box.
 func decodeTileRow(row []heif.Tile) ([]*hevc.Picture, error) {
 	var g errgroup.Group
 	g.SetLimit(min(max(runtime.GOMAXPROCS(0)-1, 1), maxDecodeWorkers))
@@ -89,14 +93,15 @@ func decodeTileRow(row []heif.Tile) ([]*hevc.Picture, error) {
 	return tiles, g.Wait()
 }
 
-// tileStitcher joins tiles to rows of 8 bits for a frame.
+// tileStitcher joins decoded tiles into rows of 8-bit samples and feeds them to a
+// [resample.Scaler].
 type tileStitcher struct {
 	crop         image.Rectangle
-	gridBounds   image.Rectangle // what all tiles cover
-	planeLayouts []hevc.Plane    // of every tile, without samples
+	gridBounds   image.Rectangle // the area that all tiles cover together
+	planeLayouts []hevc.Plane    // the planes of every tile, without samples
 	colourInfo   hevc.ColourInfo
 	planes       []*resample.PlaneScaler
-	nextTileRow  int // of the next tiles, in tiles
+	nextTileRow  int // the index of the next row of tiles
 }
 
 func newTileStitcher(f *resample.Scaler, p *heif.Picture, fullSize image.Point, first *hevc.Picture) *tileStitcher {
@@ -111,7 +116,7 @@ func newTileStitcher(f *resample.Scaler, p *heif.Picture, fullSize image.Point, 
 	return m
 }
 
-// addTileRow takes the next row of tiles.
+// addTileRow feeds the next row of tiles to the resampler.
 func (m *tileStitcher) addTileRow(tiles []*hevc.Picture) error {
 	sameSize := func(a, b hevc.Plane) bool { return a.Width == b.Width && a.Height == b.Height }
 	for _, t := range tiles {
@@ -133,6 +138,7 @@ func (m *tileStitcher) addTileRow(tiles []*hevc.Picture) error {
 	return nil
 }
 
+// convertTo8Bit converts samples to 8 bits by shifting them right, with rounding.
 func convertTo8Bit(dst []byte, src []uint16, shift uint) {
 	dst, half := dst[:len(src)], uint16(1)<<shift>>1
 	for x, v := range src {
@@ -140,8 +146,8 @@ func convertTo8Bit(dst []byte, src []uint16, shift uint) {
 	}
 }
 
-// isUsableThumbnail reports whether a small copy of a picture is large enough for a frame, and has
-// the shape of the whole: many cameras fill theirs up with black bars.
+// isUsableThumbnail reports whether an embedded thumbnail is large enough for the frame and has the
+// aspect ratio of the full image. Many cameras pad their thumbnails with black bars.
 func isUsableThumbnail(thumb, full image.Point, f *resample.Scaler) bool {
 	x, y := float64(thumb.X)/float64(full.X), float64(thumb.Y)/float64(full.Y)
 	return x >= minResolutionFraction*f.ScaleFactor() && math.Abs(x/y-1) < 0.02

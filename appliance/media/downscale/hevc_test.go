@@ -56,6 +56,6 @@ func FuzzHEVC(f *testing.F) {
 	f.Add(heiftest.HEICImage{Width: 132, Height: 99, WithThumbnail: true}.Bytes(), uint8(20))
 	f.Add([]byte(heiftest.Video), uint8(30))
 	f.Fuzz(func(t *testing.T, b []byte, side uint8) {
-		Thumbnail(newSectionReader(b), resample.Size{Width: 1 + int(side), Height: 100, Crop: side&1 == 1}) // must return
+		Thumbnail(newSectionReader(b), resample.Size{Width: 1 + int(side), Height: 100, Crop: side&1 == 1}) // must not panic or hang
 	})
 }

@@ -9,7 +9,7 @@ import (
 	"redhen/appliance/media/resample"
 )
 
-// SupportsHEVC says whether this program decodes HEIC and films in HEVC.
+// SupportsHEVC reports whether this build decodes HEIC images and HEVC videos.
 const SupportsHEVC = false
 
 func thumbnailFromHEVC(*io.SectionReader, resample.Size) ([]byte, error) {

@@ -6,7 +6,8 @@ import (
 	"image"
 )
 
-// findWebPChunk returns the body of a part of a WebP (RFC 9649), nil if it has none.
+// findWebPChunk returns the payload of the named RIFF chunk of a WebP file (RFC 9649), or nil if
+// there is none.
 func findWebPChunk(b []byte, name string) []byte {
 	for b = b[min(12, len(b)):]; len(b) >= 8; {
 		n := int(min(uint64(binary.LittleEndian.Uint32(b[4:])), uint64(len(b)-8)))
@@ -18,8 +19,8 @@ func findWebPChunk(b []byte, name string) []byte {
 	return nil
 }
 
-// expandToFullRange brings a lossy WebP into the full range: its black is 16 and its white 235, which
-// the decoder does not tell.
+// expandToFullRange converts a lossy WebP image to full range in place. Lossy WebP uses 16 for
+// black and 235 for white, and the decoder does not indicate that.
 func expandToFullRange(img image.Image) {
 	if withAlpha, ok := img.(*image.NYCbCrA); ok {
 		img = &withAlpha.YCbCr

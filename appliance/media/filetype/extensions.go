@@ -2,7 +2,8 @@ package filetype
 
 import "slices"
 
-// Extensions returns those of all media types that are wanted, in order: ".jpg".
+// Extensions returns the sorted file name extensions, such as ".jpg", of all media types for which
+// wanted returns true.
 func Extensions(wanted func(mediaType string) bool) (exts []string) {
 	for ext, mediaType := range mediaTypesByExtension() {
 		if wanted(mediaType) {

@@ -1,5 +1,6 @@
-// Package filetype tells what a file is: by the ending of its name, and by its first bytes
-// where the name says nothing, or says what is not so. All doors go by it.
+// Package filetype determines the type of a file from its name extension. It uses the first bytes
+// of the file if the extension is unknown or contradicts the content. All frontends use this
+// package.
 package filetype
 
 import (
@@ -13,36 +14,36 @@ import (
 	"github.com/gabriel-vasile/mimetype"
 )
 
-// Category is what people call a file. Icons go by it.
+// Category is a broad, user-facing category of files. It determines the icon.
 type Category string
 
-// The classes.
+// The file categories.
 const (
 	Image      Category = "picture"
 	Video      Category = "film"
 	Audio      Category = "sound"
 	Text       Category = "text"
-	Executable Category = "program" // it does something when it is opened
+	Executable Category = "program" // runs code when it is opened
 	Other      Category = "other"
 )
 
-// Type is what a file is.
+// Type describes the type of a file.
 type Type struct {
-	// MediaType is its media type, without parameters.
+	// MediaType is the media type, without parameters.
 	MediaType string
 	Category  Category
-	// Extension is what the names of such files end in: ".jpg".
+	// Extension is the file name extension of the type, such as ".jpg".
 	Extension string
 }
 
-// SniffLen is how many first bytes Of looks at.
+// SniffLen is the number of leading bytes that [Detect] examines.
 const SniffLen = 3072
 
-// unknownType is a file of which nothing is known.
+// unknownType returns the type of a file about which nothing is known.
 func unknownType() Type { return Type{MediaType: "application/octet-stream", Category: Other} }
 
-// FromName goes by the name alone: a list must not fetch bytes to look into them. It is
-// false when the name says nothing.
+// FromName determines the type from the file name alone, because a directory listing must not fetch
+// file content. It returns false if the extension is unknown.
 func FromName(name string) (Type, bool) {
 	ext := strings.ToLower(path.Ext(name))
 	mediaType := mediaTypesByExtension()[ext]
@@ -52,8 +53,9 @@ func FromName(name string) (Type, bool) {
 	return Type{cmp.Or(mediaType, unknownType().MediaType), categoryOf(mediaType, ext), ext}, true
 }
 
-// Detect goes by the name, and by the first bytes where the name says nothing or something else
-// than they do. An old document may look like many things: then the name is believed.
+// Detect determines the type from the file name. It uses the leading bytes in head if the extension
+// is unknown or contradicts them. An old document can resemble many formats, so the name wins in
+// such cases.
 func Detect(name string, head []byte) Type {
 	byName, known := FromName(name)
 	if len(head) == 0 {
@@ -71,10 +73,12 @@ func Detect(name string, head []byte) Type {
 	return byName
 }
 
-// isAudioOrVideo reports whether it is a film or a sound: the same boxes hold both.
+// isAudioOrVideo reports whether the type is video or audio. The two use the same container
+// formats.
 func (k Type) isAudioOrVideo() bool { return k.Category == Video || k.Category == Audio }
 
-// CanDisplayInline reports whether a browser may show it, and can: nothing that could hold a script.
+// CanDisplayInline reports whether a browser can display the type and may safely do so. That
+// excludes every type that could contain a script.
 func (k Type) CanDisplayInline() bool {
 	switch k.MediaType {
 	case "image/jpeg", "image/png", "image/gif", "image/webp", "image/avif", "image/bmp",
@@ -84,7 +88,8 @@ func (k Type) CanDisplayInline() bool {
 	return k.Category == Text
 }
 
-// CanThumbnail reports whether a small picture may be made of it; package preview has the last word.
+// CanThumbnail reports whether a thumbnail may be possible for the type. Package thumbnail makes
+// the final decision.
 func (k Type) CanThumbnail() bool {
 	switch k.MediaType {
 	case "image/jpeg", "image/png", "image/gif", "image/webp", "image/heic", "image/heif", "video/mp4", "video/quicktime":
@@ -93,12 +98,13 @@ func (k Type) CanThumbnail() bool {
 	return false
 }
 
-// sniffContent tells what the first bytes are; not sure when they could be anything.
+// sniffContent determines the type from the leading bytes of a file. The result sure is false if
+// they could be anything.
 func sniffContent(head []byte) (k Type, sure bool) {
 	sniffed := mimetype.Detect(head[:min(len(head), SniffLen)])
 	for m := sniffed; m != nil; m = m.Parent() {
 		if m.Is("text/plain") {
-			return Type{"text/plain", Text, ".txt"}, true // whatever it says that it is: it is read, not run
+			return Type{"text/plain", Text, ".txt"}, true // any kind of text is displayed, never run
 		}
 	}
 	if k, ok := FromName("x" + sniffed.Extension()); ok {
@@ -110,8 +116,8 @@ func sniffContent(head []byte) (k Type, sure bool) {
 	return unknownType(), false
 }
 
-// looksLikeText tells a text in an old coding, which has bytes that UTF-8 has not, from
-// what no person wrote: that has other control characters than ends of lines.
+// looksLikeText reports whether head looks like text, including text in a legacy encoding that is
+// not valid UTF-8. Binary data is recognized by control characters that text does not contain.
 func looksLikeText(head []byte) bool {
 	return !bytes.ContainsFunc(head, func(r rune) bool {
 		return r < ' ' && r != '\t' && r != '\n' && r != '\r' && r != '\f' && r != 0x1a && r != 0x1b || r == 0x7f
@@ -125,7 +131,7 @@ func categoryOf(mediaType, ext string) Category {
 	group, _, _ := strings.Cut(mediaType, "/")
 	switch {
 	case mediaType == "image/svg+xml", mediaType == "text/html", mediaType == "text/javascript", mediaType == "text/css", mediaType == "text/xml":
-		return Other // a browser would run or follow what is in it
+		return Other // a browser would run its scripts or follow its links
 	case group == "image":
 		return Image
 	case group == "video":
@@ -138,9 +144,9 @@ func categoryOf(mediaType, ext string) Category {
 	return Other
 }
 
-// PreserveExtension returns the name that somebody means who gives a file another one: without an
-// ending it keeps that it had, so that programs go on knowing it. Who types an ending, or
-// takes only the old one away, gets what was typed.
+// PreserveExtension returns the name that a user means when renaming the file old to typed. A new
+// name without an extension keeps the old extension, so that applications still recognize the file.
+// A user who types an extension, or only removes the old one, gets exactly what was typed.
 func PreserveExtension(old, typed string) string {
 	ext := path.Ext(old)
 	if !hasExtension(old) || ext == old || intendsExtension(old, typed) || strings.EqualFold(typed+ext, old) {
@@ -149,8 +155,9 @@ func PreserveExtension(old, typed string) string {
 	return strings.TrimRight(typed, ". ") + ext
 }
 
-// intendsExtension reports whether what stands behind the last dot of a new name is meant as its
-// ending. Texts have endings without number; a photo that is called "oma.see" is still a photo.
+// intendsExtension reports whether the part after the last dot of a new name is meant as an
+// extension. Text files have countless extensions, but a photo that is renamed to "oma.see" is
+// still a photo.
 func intendsExtension(old, typed string) bool {
 	oldType, known := FromName(old)
 	if !known || oldType.Category == Text || oldType.Category == Executable || strings.HasPrefix(oldType.MediaType, "text/") {
@@ -158,12 +165,13 @@ func intendsExtension(old, typed string) bool {
 	}
 	ext := path.Ext(typed)
 	stem := strings.ToLower(strings.TrimSuffix(typed, ext))
-	isBackupName := strings.HasSuffix(stem, oldType.Extension) || strings.EqualFold(stem+oldType.Extension, old) // a.jpg.old, a.bak
+	isBackupName := strings.HasSuffix(stem, oldType.Extension) || strings.EqualFold(stem+oldType.Extension, old) // such as a.jpg.old or a.bak
 	return mediaTypesByExtension()[strings.ToLower(ext)] != "" || isBackupName && hasExtension(typed)
 }
 
-// NameWithExtension returns the name under which other computers know what the file is: with an ending,
-// if its own has none, or that of something else. Texts are known without.
+// NameWithExtension returns a file name from which other computers can recognize the type. It
+// appends the type's extension if name has none or has that of a different kind of file. Text files
+// need no extension.
 func (k Type) NameWithExtension(name string) string {
 	byName, known := FromName(name)
 	switch {
@@ -173,8 +181,8 @@ func (k Type) NameWithExtension(name string) string {
 	return name + k.Extension
 }
 
-// hasExtension reports whether a name ends in what looks like an ending: one that is known, or
-// a few letters of one size behind a dot. "Mr.Brown" and "12.8" have none.
+// hasExtension reports whether a name ends in a known extension or in something that looks like
+// one: a dot and a few letters of the same case. "Mr.Brown" and "12.8" have no extension.
 func hasExtension(name string) bool {
 	ext := path.Ext(name)
 	if _, known := FromName(name); known {
@@ -188,7 +196,8 @@ func hasExtension(name string) bool {
 	return letters && plain && len(rest) <= 10 && (rest == strings.ToLower(rest) || rest == strings.ToUpper(rest))
 }
 
-// executableExtensions are the endings of what a computer runs when it is opened.
+// executableExtensions returns the set of extensions of files that a computer runs when they are
+// opened.
 var executableExtensions = sync.OnceValue(func() map[string]bool {
 	list := map[string]bool{}
 	for _, e := range strings.Fields(".exe .com .scr .pif .bat .cmd .msi .msp .ps1 .vbs .vbe .js .jse .wsf .wsh .hta .cpl .jar .lnk .reg .gadget .application .appref-ms .apk .ipa .dmg .pkg .app .command .workflow .deb .rpm .appimage .desktop .sh") {
@@ -197,7 +206,8 @@ var executableExtensions = sync.OnceValue(func() map[string]bool {
 	return list
 })
 
-// mediaTypesByExtension is what people keep, by ending. A box has no table of the operating system.
+// mediaTypesByExtension returns the media types of common files by extension. The table is built in
+// because the operating system of a box has none.
 var mediaTypesByExtension = sync.OnceValue(func() map[string]string {
 	const office = "application/vnd.openxmlformats-officedocument."
 	const open = "application/vnd.oasis.opendocument."
@@ -217,11 +227,11 @@ var mediaTypesByExtension = sync.OnceValue(func() map[string]string {
 	}
 })
 
-// IsKnownFormat reports whether the first bytes of a file are those of a known format, or text.
+// IsKnownFormat reports whether the leading bytes of a file belong to a known format or are text.
 func IsKnownFormat(head []byte) bool { return mimetype.Detect(head).Parent() != nil }
 
-// IsImageOrVideo reports whether they are those of any picture or video format, also one that no
-// page shows.
+// IsImageOrVideo reports whether the leading bytes of a file belong to any image or video format,
+// including formats that the web pages do not display.
 func IsImageOrVideo(head []byte) bool {
 	mediaType := mimetype.Detect(head).String()
 	return strings.HasPrefix(mediaType, "video/") || strings.HasPrefix(mediaType, "image/") && !strings.HasPrefix(mediaType, "image/svg") && !strings.HasPrefix(mediaType, "image/vnd.d")

@@ -11,7 +11,8 @@ var sampleHeaders = map[string]string{
 	"text": "500 g apples\n", "old": "Gr\xfc\xdfe aus K\xf6ln", "html": "<html><script>alert(1)</script>", "junk": "\x01\x02\x03\x04\x05\x06\x07\x00\x00\xf1\xf2",
 }
 
-// TestDetect: a photo is a photo, whatever it is called; and nothing that could run is shown.
+// TestDetect checks that a photo is recognized under any name, and that nothing that could run code
+// is displayed inline.
 func TestDetect(t *testing.T) {
 	for _, c := range []struct {
 		name, head string
@@ -37,7 +38,8 @@ func TestDetect(t *testing.T) {
 	}
 }
 
-// TestDetect_ClassifiesAllExecutables, also where its name begins like that of a photo.
+// TestDetect_ClassifiesAllExecutables checks that every executable extension is classified as such,
+// even after a name such as "photo.jpg".
 func TestDetect_ClassifiesAllExecutables(t *testing.T) {
 	for ext := range executableExtensions() {
 		for _, head := range []string{"", "text", "exe"} {
@@ -48,7 +50,8 @@ func TestDetect_ClassifiesAllExecutables(t *testing.T) {
 	}
 }
 
-// TestPreserveExtension: who renames a photo need not know of endings, and who knows decides.
+// TestPreserveExtension checks that renaming a file keeps its extension unless the user
+// deliberately changes it.
 func TestPreserveExtension(t *testing.T) {
 	for _, c := range [][3]string{
 		{"IMG_1007.JPG", "Oma am See", "Oma am See.JPG"}, {"IMG_1007.JPG", "See 12.8", "See 12.8.JPG"}, {"a.jpg", "Mr.Brown", "Mr.Brown.jpg"}, {"a.jpg", "Dr. Müller", "Dr. Müller.jpg"}, {"a.jpg", "So…", "So….jpg"}, {"a.jpg", "Ende.", "Ende.jpg"},
@@ -62,7 +65,8 @@ func TestPreserveExtension(t *testing.T) {
 	}
 }
 
-// TestNameWithExtension: a file goes to other computers with an ending that they know, and no second one.
+// TestNameWithExtension checks that a file gets an extension that other computers recognize, but no
+// redundant second one.
 func TestNameWithExtension(t *testing.T) {
 	for _, c := range [][3]string{
 		{"Oma am See", "jpeg", "Oma am See.jpg"}, {"See 12.8", "jpeg", "See 12.8.jpg"}, {"a.jpg", "png", "a.jpg"}, {"a.txt", "jpeg", "a.txt.jpg"}, {"README", "text", "README"},
@@ -74,7 +78,7 @@ func TestNameWithExtension(t *testing.T) {
 	}
 }
 
-// TestIsSystemFile: what computers leave is told from what people keep.
+// TestIsSystemFile checks that system files are distinguished from user files.
 func TestIsSystemFile(t *testing.T) {
 	for _, name := range []string{"._photo.jpg", ".DS_Store", "Thumbs.db", "desktop.ini", "Desktop.ini", "~$letter.docx", "$RECYCLE.BIN", ".~lock.a.odt#", "__MACOSX", ".Trash-1000"} {
 		if !IsSystemFile(name) {

@@ -2,14 +2,14 @@ package filetype
 
 import "strings"
 
-// IsSystemFile reports whether a file or folder of that name is one that a computer left for
-// itself, and nobody put there: notes about how a folder looks, bins, marks of a document
-// that is open. Programs still want them; people do not look for them.
+// IsSystemFile reports whether name belongs to a file or folder that an operating system or
+// application created for its own use. Examples are folder view settings, trash folders, and lock
+// files of open documents. Clients still need these files, but users do not look for them.
 func IsSystemFile(name string) bool {
 	name = strings.ToLower(name)
 	switch name {
 	case ".ds_store", ".appledouble", ".appledb", ".appledesktop", ".spotlight-v100", ".trashes", ".fseventsd", ".temporaryitems", ".documentrevisions-v100",
-		".localized", ".apdisk", ".volumeicon.icns", "__macosx", "network trash folder", "temporary items", // Macs
+		".localized", ".apdisk", ".volumeicon.icns", "__macosx", "network trash folder", "temporary items", // macOS
 		"thumbs.db", "ehthumbs.db", "ehthumbs_vista.db", "desktop.ini", "$recycle.bin", "recycler", "system volume information", // Windows
 		".directory", "lost+found", "@eadir", ".nomedia", ".thumbnails", ".picasa.ini", "picasa.ini": // Linux, Android and others
 		return true

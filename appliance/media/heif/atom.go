@@ -6,10 +6,12 @@ import (
 	"iter"
 )
 
-// maxAtoms bounds every list: a photo of 200 megapixels has 800 tiles.
+// maxAtoms limits the length of every list in a file. For comparison, a 200-megapixel photo has 800
+// tiles.
 const maxAtoms = 1 << 13
 
-// iterateAtoms goes through the names and bodies of what ISO 14496-12 calls boxes. It ends at one that is broken.
+// iterateAtoms iterates over the types and payloads of the atoms in r, which ISO 14496-12 calls
+// boxes. It stops at the first malformed atom.
 func iterateAtoms(r *io.SectionReader) iter.Seq2[string, *io.SectionReader] {
 	return func(yield func(string, *io.SectionReader) bool) {
 		for at, i := int64(0), 0; i < maxAtoms; i++ {
@@ -32,7 +34,8 @@ func iterateAtoms(r *io.SectionReader) iter.Seq2[string, *io.SectionReader] {
 	}
 }
 
-// findAtom returns the body of the first atom along a path; an empty one if there is none.
+// findAtom follows a path of nested atom types and returns the payload of the first match. It
+// returns an empty reader if there is none.
 func findAtom(r *io.SectionReader, path ...string) *io.SectionReader {
 	if len(path) == 0 {
 		return r
@@ -45,14 +48,16 @@ func findAtom(r *io.SectionReader, path ...string) *io.SectionReader {
 	return io.NewSectionReader(r, 0, 0)
 }
 
-// readPayload returns the first bytes of a body, as many as can be read.
+// readPayload reads up to limit bytes of a payload and returns a reader for their fields. A read
+// error shortens the data.
 func readPayload(r *io.SectionReader, limit int64) *fieldReader {
 	b := make([]byte, min(r.Size(), limit))
 	n, _ := r.ReadAt(b, 0)
 	return &fieldReader{data: b[:n]}
 }
 
-// fieldReader reads a body. Behind its end all is zero, and it is short.
+// fieldReader reads big-endian fields from an atom payload. A read past the end returns zero and
+// sets truncated.
 type fieldReader struct {
 	data      []byte
 	truncated bool
@@ -67,7 +72,8 @@ func (f *fieldReader) readBytes(n int) (b []byte) {
 	return b
 }
 
-// readInt64 reads a number of n bytes, which is not negative.
+// readInt64 reads a big-endian integer of n bytes. It clears the top two bits, so the result is
+// never negative.
 func (f *fieldReader) readInt64(n int) (v int64) {
 	for _, b := range f.readBytes(n) {
 		v = v<<8 | int64(b)
@@ -77,15 +83,16 @@ func (f *fieldReader) readInt64(n int) (v int64) {
 
 func (f *fieldReader) readInt(n int) int { return int(f.readInt64(n)) }
 
-// readFullBoxHeader reads how a full box begins.
+// readFullBoxHeader reads the version and flags with which a FullBox begins.
 func (f *fieldReader) readFullBoxHeader() (version, flags int) { return f.readInt(1), f.readInt(3) }
 
-// remaining is what was not read yet, for the atoms in it.
+// remaining returns a reader for the unread bytes, for parsing nested atoms.
 func (f *fieldReader) remaining() *io.SectionReader {
 	return io.NewSectionReader(bytes.NewReader(f.data), 0, int64(len(f.data)))
 }
 
-// fieldWidth is the bytes of a number that is twice as long in later versions.
+// fieldWidth returns the size in bytes of a field that is twice as wide in later versions of an
+// atom.
 func fieldWidth(baseWidth int, wide bool) int {
 	if wide {
 		return 2 * baseWidth

@@ -1,6 +1,6 @@
-// Package heif finds the coded pictures in a HEIC (ISO 23008-12) and the first frame in a
-// film of HEVC (MP4, QuickTime). It reads only the parts of a file that say where they are,
-// and decodes nothing.
+// Package heif locates the coded pictures in a HEIC image (ISO 23008-12) and the first frame of an
+// HEVC video (MP4 or QuickTime). It reads only the metadata that says where they are, and does not
+// decode them.
 package heif
 
 import (
@@ -13,37 +13,38 @@ import (
 	"redhen/appliance/media/srgb"
 )
 
-// ErrNoPicture says that a file is broken, or has no picture in HEVC.
+// ErrNoPicture is returned if a file is malformed or contains no HEVC picture.
 var ErrNoPicture = errors.New("heif: no picture")
 
 const (
 	maxDimension     = 1 << 16
-	maxMetadataBytes = 2 << 20  // bytes that describe the pictures of a file
-	maxTileBytes     = 32 << 20 // bytes of a coded picture
+	maxMetadataBytes = 2 << 20  // limits the metadata of a file
+	maxTileBytes     = 32 << 20 // limits one coded picture
 )
 
-// Picture is a grid of tiles of one size, most often of one.
+// Picture is a grid of tiles of equal size. Most pictures have a single tile.
 type Picture struct {
-	// Crop is the part of the grid that is the picture. It is not empty.
+	// Crop is the part of the grid that is visible. It is never empty.
 	Crop        image.Rectangle
 	Orientation resample.Orientation
-	// ColourSpace is what the file says of them. Unless Signalled, only its Profile counts, and the tiles tell the rest.
+	// ColourSpace is the colour space that the container specifies. Unless HasColourParams is set,
+	// only its ICC profile is valid, and the other parameters come from the coded tiles.
 	ColourSpace     srgb.ColorSpace
 	HasColourParams bool
-	// Tiles are in whole rows of Columns.
+	// Tiles lists the tiles in row-major order. Its length is a multiple of Columns.
 	Tiles   []Tile
 	Columns int
-	// Thumbnails are small copies of it.
+	// Thumbnails lists the embedded thumbnails of the picture.
 	Thumbnails []*Picture
 }
 
-// Tile is one coded picture.
+// Tile is one coded HEVC picture.
 type Tile struct {
-	decoderConfig []byte // hvcC
+	decoderConfig []byte // the payload of the hvcC atom
 	extents       []*io.SectionReader
 }
 
-// Open returns the main picture of a HEIC, or the first frame of a film.
+// Open returns the primary picture of a HEIC image, or the first frame of a video.
 func Open(file *io.SectionReader) (*Picture, error) {
 	for name, body := range iterateAtoms(file) {
 		switch name {
@@ -58,7 +59,7 @@ func Open(file *io.SectionReader) (*Picture, error) {
 	return nil, ErrNoPicture
 }
 
-// Size is how many the tile has in its file.
+// Size returns the number of bytes that the tile occupies in its file.
 func (t Tile) Size() (n int64) {
 	for _, extent := range t.extents {
 		n += min(extent.Size(), maxTileBytes+1)
@@ -66,7 +67,7 @@ func (t Tile) Size() (n int64) {
 	return n
 }
 
-// ReadNALUnits reads the NAL units of a tile, its parameter sets first (ISO 14496-15, 8.3).
+// ReadNALUnits reads the NAL units of the tile, with the parameter sets first (ISO 14496-15, 8.3).
 func (t Tile) ReadNALUnits() (units [][]byte, err error) {
 	if t.Size() > maxTileBytes {
 		return nil, fmt.Errorf("%w: a tile of over %d MB", ErrNoPicture, maxTileBytes>>20)
@@ -97,7 +98,7 @@ func (t Tile) ReadNALUnits() (units [][]byte, err error) {
 	return units, nil
 }
 
-// parseColourInfo reads a colr.
+// parseColourInfo parses a colr atom into p.
 func (p *Picture) parseColourInfo(f *fieldReader) {
 	switch kind := string(f.readBytes(4)); kind {
 	case "nclx", "nclc":
@@ -108,7 +109,7 @@ func (p *Picture) parseColourInfo(f *fieldReader) {
 	}
 }
 
-// validate refuses a picture that cannot be.
+// validate returns p, or an error if its dimensions are empty or too large.
 func (p *Picture) validate() (*Picture, error) {
 	if p.Crop.Empty() || !p.Crop.In(image.Rect(0, 0, maxDimension, maxDimension)) {
 		return nil, fmt.Errorf("%w: its size is %v", ErrNoPicture, p.Crop)

@@ -68,7 +68,7 @@ func FuzzOpen(f *testing.F) {
 			if p.Crop.Empty() || len(p.Tiles) == 0 || len(p.Tiles)%p.Columns != 0 {
 				t.Fatalf("got %+v", p)
 			}
-			p.Tiles[0].ReadNALUnits() // must return
+			p.Tiles[0].ReadNALUnits() // must not panic or hang
 		}
 	})
 }

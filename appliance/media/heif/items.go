@@ -11,7 +11,7 @@ import (
 
 const maxThumbnails = 8
 
-// item is one thing in a HEIC: a tile, a grid, Exif.
+// item is one item of a HEIC file, such as a tile, a grid or Exif data.
 type item struct {
 	itemType     string
 	extents      []*io.SectionReader
@@ -25,10 +25,11 @@ type itemProperty struct {
 	body []byte
 }
 
-// itemTable are those of a file, by their IDs.
+// itemTable holds the items of a file by item ID.
 type itemTable map[int]*item
 
-// getOrCreate returns an item, which is empty until something is said of it.
+// getOrCreate returns the item with the given ID, and creates an empty one if necessary. Items
+// beyond maxAtoms are not stored.
 func (all itemTable) getOrCreate(id int) *item {
 	it := all[id]
 	if it == nil {
@@ -39,6 +40,8 @@ func (all itemTable) getOrCreate(id int) *item {
 	return it
 }
 
+// parseStillImage parses the meta atom of a HEIC file and returns the primary picture with its
+// thumbnails.
 func parseStillImage(file *io.SectionReader, f *fieldReader) (*Picture, error) {
 	f.readFullBoxHeader()
 	meta, all := f.remaining(), itemTable{}
@@ -61,7 +64,7 @@ func parseStillImage(file *io.SectionReader, f *fieldReader) (*Picture, error) {
 	return p, nil
 }
 
-// parseItemInfo reads iinf (ISO 14496-12, 8.11.6).
+// parseItemInfo reads the item types from the iinf atom (ISO 14496-12, 8.11.6).
 func (all itemTable) parseItemInfo(f *fieldReader) {
 	version, _ := f.readFullBoxHeader()
 	f.readBytes(fieldWidth(2, version > 0))
@@ -74,7 +77,7 @@ func (all itemTable) parseItemInfo(f *fieldReader) {
 	}
 }
 
-// parseItemLocations reads iloc (8.11.3).
+// parseItemLocations reads the item locations from the iloc atom (ISO 14496-12, 8.11.3).
 func (all itemTable) parseItemLocations(f *fieldReader, file, inline *io.SectionReader) {
 	version, _ := f.readFullBoxHeader()
 	sizes, hasV1Fields, extentBudget := f.readInt(2), min(version, 1), 4*maxAtoms
@@ -96,7 +99,8 @@ func (all itemTable) parseItemLocations(f *fieldReader, file, inline *io.Section
 	}
 }
 
-// parseReferences reads iref (8.11.12).
+// parseReferences reads the references to grid tiles and thumbnails from the iref atom (ISO
+// 14496-12, 8.11.12).
 func (all itemTable) parseReferences(f *fieldReader) {
 	version, _ := f.readFullBoxHeader()
 	idBytes := fieldWidth(2, version > 0)
@@ -114,7 +118,7 @@ func (all itemTable) parseReferences(f *fieldReader) {
 	}
 }
 
-// parseProperties reads iprp (ISO 23008-12, 9.3).
+// parseProperties reads the item properties from the iprp atom (ISO 23008-12, 9.3).
 func (all itemTable) parseProperties(iprp *io.SectionReader) {
 	var list []itemProperty
 	for name, body := range iterateAtoms(findAtom(iprp, "ipco")) {
@@ -133,9 +137,10 @@ func (all itemTable) parseProperties(iprp *io.SectionReader) {
 	}
 }
 
+// buildPicture returns the picture for an item that is a single HEVC tile or a grid of such tiles.
 func (all itemTable) buildPicture(it *item) (*Picture, error) {
 	p, tiles := &Picture{Columns: 1}, []*item{it}
-	if it.itemType == "grid" && len(it.extents) > 0 { // 6.6.2.3
+	if it.itemType == "grid" && len(it.extents) > 0 { // ISO 23008-12, 6.6.2.3
 		f := readPayload(it.extents[0], 4)
 		f.readBytes(2)
 		rows := 1 + f.readInt(1)
@@ -146,7 +151,7 @@ func (all itemTable) buildPicture(it *item) (*Picture, error) {
 		for _, id := range it.tileIDs {
 			tiles = append(tiles, all.getOrCreate(id))
 		}
-		var first Picture // the colours may be said only there
+		var first Picture // only the tiles may specify the colour space
 		first.applyProperties(tiles[0])
 		p.ColourSpace, p.HasColourParams = first.ColourSpace, first.HasColourParams
 	}
@@ -161,7 +166,7 @@ func (all itemTable) buildPicture(it *item) (*Picture, error) {
 	return p.validate()
 }
 
-// applyProperties takes the properties of an item, in their order (6.5).
+// applyProperties applies the properties of an item to p, in their order (ISO 23008-12, 6.5).
 func (p *Picture) applyProperties(it *item) {
 	for _, prop := range it.properties {
 		switch f := (&fieldReader{data: prop.body}); prop.name {
@@ -172,7 +177,7 @@ func (p *Picture) applyProperties(it *item) {
 			p.parseColourInfo(f)
 		case "clap":
 			p.applyCleanAperture(f)
-		case "irot": // quarters, against the clock
+		case "irot": // quarter turns, anticlockwise
 			p.Orientation = p.Orientation.Compose(resample.ExifOrientation([4]int{1, 8, 3, 6}[f.readInt(1)&3]))
 		case "imir":
 			mode := f.readInt(1) & 1
@@ -181,9 +186,10 @@ func (p *Picture) applyProperties(it *item) {
 	}
 }
 
-// applyCleanAperture reads a clean aperture (ISO 14496-12, 12.1.4), which is meant for the picture as it is turned so far.
+// applyCleanAperture parses a clean aperture (ISO 14496-12, 12.1.4) and crops p to it. The aperture
+// refers to the picture after the rotations and mirrorings that precede it.
 func (p *Picture) applyCleanAperture(f *fieldReader) {
-	var v [4]float64 // width, height, and how far its middle is from the picture's
+	var v [4]float64 // width, height, and the x and y offsets from the picture's centre
 	for i := range v {
 		v[i] = float64(int32(f.readInt(4))) / float64(max(f.readInt64(4), 1))
 	}

@@ -7,7 +7,7 @@ import (
 	"redhen/appliance/media/resample"
 )
 
-// parseVideo returns the first sample of the first track in HEVC.
+// parseVideo returns the first sample of the first HEVC track of a video.
 func parseVideo(file, moov *io.SectionReader) (*Picture, error) {
 	for name, track := range iterateAtoms(moov) {
 		if name != "trak" {
@@ -25,7 +25,8 @@ func parseVideo(file, moov *io.SectionReader) (*Picture, error) {
 	return nil, ErrNoPicture
 }
 
-// parseSampleEntry reads a visual sample entry (ISO 14496-12, 12.1.3).
+// parseSampleEntry parses a visual sample entry (ISO 14496-12, 12.1.3) and returns the picture for
+// the given sample.
 func parseSampleEntry(f *fieldReader, sample *io.SectionReader, orientation resample.Orientation) (*Picture, error) {
 	f.readBytes(24)
 	p := &Picture{Crop: image.Rect(0, 0, f.readInt(2), f.readInt(2)), Orientation: orientation, Columns: 1}
@@ -35,7 +36,8 @@ func parseSampleEntry(f *fieldReader, sample *io.SectionReader, orientation resa
 	return p.validate()
 }
 
-// firstSample reads the first entries of the tables of sizes and of places (8.7.3, 8.7.5).
+// firstSample locates the first sample of a track from the first entries of the sample size and
+// chunk offset tables (ISO 14496-12, 8.7.3 and 8.7.5).
 func firstSample(file, table *io.SectionReader) *io.SectionReader {
 	f := readPayload(findAtom(table, "stsz"), 16)
 	f.readFullBoxHeader()
@@ -52,7 +54,8 @@ func firstSample(file, table *io.SectionReader) *io.SectionReader {
 	return io.NewSectionReader(file, f.readInt64(n), size)
 }
 
-// parseTrackOrientation reads the matrix of a track (8.3.2): x becomes ax + cy, and y becomes bx + dy.
+// parseTrackOrientation returns the orientation from the transformation matrix of a track header
+// (ISO 14496-12, 8.3.2). The matrix maps x to ax + cy and y to bx + dy.
 func parseTrackOrientation(f *fieldReader) resample.Orientation {
 	version, _ := f.readFullBoxHeader()
 	f.readBytes(3*fieldWidth(4, version > 0) + 24)

@@ -2,11 +2,11 @@ package hevc
 
 import "math/bits"
 
-// bitReader reads the fields of a header (9.2). Behind the end, and for a value that is out of
-// its range, it gives a harmless one and notes that the header is bad.
+// bitReader reads the fields of a header (9.2). For a read past the end or a value out of range, it
+// returns a harmless value and sets invalid.
 type bitReader struct {
 	data    []byte
-	bitPos  int // in bits
+	bitPos  int
 	invalid bool
 }
 
@@ -25,14 +25,15 @@ func (r *bitReader) skipBits(n int) {
 	r.require(r.bitPos <= 8*len(r.data))
 }
 
+// require marks the header as invalid unless ok is true.
 func (r *bitReader) require(ok bool) { r.invalid = r.invalid || !ok }
 
 func (r *bitReader) readFlag() bool { return r.readBits(1) == 1 }
 
-// readIndex reads a number below n, in as few bits as that takes.
+// readIndex reads an index below n, which is coded in the fewest bits that can hold it.
 func (r *bitReader) readIndex(n int) int { return r.readBits(bits.Len(uint(max(n, 1) - 1))) }
 
-// readLeadingZeros reads the first half of a number of Golomb.
+// readLeadingZeros reads the prefix of an Exp-Golomb code and returns its number of leading zeros.
 func (r *bitReader) readLeadingZeros() (n int) {
 	for !r.readFlag() && !r.invalid {
 		n++
@@ -41,7 +42,7 @@ func (r *bitReader) readLeadingZeros() (n int) {
 	return n
 }
 
-// readUE reads ue(v).
+// readUE reads an unsigned Exp-Golomb code, ue(v), that must not exceed limit.
 func (r *bitReader) readUE(limit int) int {
 	n := r.readLeadingZeros()
 	v := 1<<n - 1 + r.readBits(n)
@@ -51,7 +52,7 @@ func (r *bitReader) readUE(limit int) int {
 	return v
 }
 
-// readSE reads se(v), from -limit to limit.
+// readSE reads a signed Exp-Golomb code, se(v), that must lie between -limit and limit.
 func (r *bitReader) readSE(limit int) int {
 	v := r.readUE(2 * limit)
 	if v&1 == 0 {
@@ -60,7 +61,7 @@ func (r *bitReader) readSE(limit int) int {
 	return (v + 1) / 2
 }
 
-// skipExpGolomb skips n of ue(v) or se(v).
+// skipExpGolomb skips n Exp-Golomb codes, which may be ue(v) or se(v).
 func (r *bitReader) skipExpGolomb(n int) {
 	for range n {
 		r.skipBits(r.readLeadingZeros())

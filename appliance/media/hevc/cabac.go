@@ -2,10 +2,11 @@ package hevc
 
 import "math/bits"
 
-// contextModels are what is expected of each kind of bit: twice its state, plus the likely value.
+// contextModels holds the probability model of each CABAC context. An entry is twice the state
+// index plus the value of the most probable symbol.
 type contextModels [contextCount]uint8
 
-// reset is 9.3.2.2.
+// reset initializes all contexts for the given slice QP (9.3.2.2).
 func (c *contextModels) reset(qp int) {
 	for i, v := range contextInitValues {
 		slope, offset := int(v>>4)*5-45, int(v&15)<<3-16
@@ -17,13 +18,13 @@ func (c *contextModels) reset(qp int) {
 	}
 }
 
-// cabacDecoder is the arithmetic decoder (9.3.4.3). Behind the end of its bytes it reads zeros.
+// cabacDecoder is the CABAC arithmetic decoder (9.3.4.3). It reads zeros past the end of its input.
 type cabacDecoder struct {
 	data         []byte
-	pos          int    // the next byte
+	pos          int    // index of the next byte
 	currRange    uint64 // ivlCurrRange
-	scaledOffset uint64 // ivlOffset, and behind it spare bits that were read ahead
-	bufferedBits uint   // Invariant: 8 or more between two calls
+	scaledOffset uint64 // ivlOffset, followed by the bits that were read ahead
+	bufferedBits uint   // the number of bits read ahead; at least 8 between calls
 	models       contextModels
 }
 
@@ -31,7 +32,7 @@ func (c *cabacDecoder) startCABAC(b []byte) {
 	c.data, c.pos, c.currRange, c.scaledOffset, c.bufferedBits = b, 0, 510, 0, 0
 	c.refill()
 	c.bufferedBits -= 9
-	c.scaledOffset = min(c.scaledOffset, c.currRange<<c.bufferedBits-1) // only a broken stream begins higher
+	c.scaledOffset = min(c.scaledOffset, c.currRange<<c.bufferedBits-1) // only a corrupt stream starts with a higher value
 }
 
 func (c *cabacDecoder) refill() {
@@ -44,12 +45,13 @@ func (c *cabacDecoder) refill() {
 	c.bufferedBits += 32
 }
 
-// bytesConsumed is how many bytes were read, the last perhaps in part.
+// bytesConsumed returns the number of bytes consumed, including a partly consumed last byte.
 func (c *cabacDecoder) bytesConsumed() int { return c.pos - int(c.bufferedBits/8) }
 
-// remainingBytes is what follows a bit that ends.
+// remainingBytes returns the bytes that follow a terminating bin.
 func (c *cabacDecoder) remainingBytes() []byte { return c.data[min(c.bytesConsumed(), len(c.data)):] }
 
+// decodeBin decodes one bin with the given context and updates that context.
 func (c *cabacDecoder) decodeBin(context int) int {
 	s := c.models[context]
 	lpsRange := uint64(lpsRangeTable[s>>1&63][c.currRange>>6&3])
@@ -71,12 +73,12 @@ func (c *cabacDecoder) decodeBin(context int) int {
 
 func (c *cabacDecoder) decodeFlag(context int) bool { return c.decodeBin(context) == 1 }
 
-// decodeBypass reads n bits of which nothing is expected (bypass).
+// decodeBypass decodes n bypass bins, which use no context, and returns them as a number.
 func (c *cabacDecoder) decodeBypass(n int) (v int) {
 	for range n {
 		c.bufferedBits--
 		threshold := c.currRange << (c.bufferedBits & 63)
-		less := uint64(int64(c.scaledOffset-threshold) >> 63) // all ones or none: a branch would be guessed wrong half the time
+		less := uint64(int64(c.scaledOffset-threshold) >> 63) // a mask, because a branch would be mispredicted half the time
 		c.scaledOffset -= threshold &^ less
 		v = v<<1 | int(^less&1)
 		if c.bufferedBits < 8 {
@@ -86,7 +88,7 @@ func (c *cabacDecoder) decodeBypass(n int) (v int) {
 	return v
 }
 
-// decodeBypassUnary counts plain bits up to the first zero, or up to limit.
+// decodeBypassUnary counts bypass bins up to the first zero, or up to limit.
 func (c *cabacDecoder) decodeBypassUnary(limit int) (n int) {
 	for n < limit && c.decodeBypass(1) == 1 {
 		n++
@@ -94,7 +96,7 @@ func (c *cabacDecoder) decodeBypassUnary(limit int) (n int) {
 	return n
 }
 
-// decodeTerminate reads a bit after which, if it is set, the arithmetic code is over.
+// decodeTerminate decodes a terminating bin. If the result is true, the arithmetic-coded data ends.
 func (c *cabacDecoder) decodeTerminate() bool {
 	if c.currRange -= 2; c.scaledOffset >= c.currRange<<c.bufferedBits {
 		return true

@@ -2,7 +2,7 @@ package hevc
 
 import "slices"
 
-// Modes of prediction; the others are angles, too.
+// Intra prediction modes. All modes from 2 to modeLastAngular are angular.
 const (
 	modePlanar      = 0
 	modeDC          = 1
@@ -11,15 +11,15 @@ const (
 	modeLastAngular = 34
 )
 
-// codingUnit is the coding unit that is being decoded.
+// codingUnit holds the state of the coding unit that is being decoded.
 type codingUnit struct {
 	x, y, log2Size int
 	lossless       bool
 	splitNxN       bool
-	chromaModes    [4]int // of its quarters
+	chromaModes    [4]int // one for each quadrant
 }
 
-// decodeQuadtree is 7.3.8.4.
+// decodeQuadtree decodes a coding quadtree (7.3.8.4).
 func (d *decoder) decodeQuadtree(x, y, size int) {
 	s := d.sps
 	if x >= s.width || y >= s.height {
@@ -44,7 +44,8 @@ func (d *decoder) decodeQuadtree(x, y, size int) {
 	}
 }
 
-// startQuantizationGroup guesses the quantizer of a group of units from its neighbours (8.6.1).
+// startQuantizationGroup starts a quantization group and predicts its QP from its neighbours
+// (8.6.1).
 func (d *decoder) startQuantizationGroup(x, y int) {
 	left, above := d.qp, d.qp
 	if d.isInsideCTB(x) {
@@ -56,7 +57,7 @@ func (d *decoder) startQuantizationGroup(x, y int) {
 	d.predictedQP, d.qpDeltaCoded = (left+above+1)>>1, false
 }
 
-// decodeCodingUnit is 7.3.8.5.
+// decodeCodingUnit decodes a coding unit (7.3.8.5).
 func (d *decoder) decodeCodingUnit(x, y, size int) {
 	if !d.qpDeltaCoded {
 		d.qp = d.predictedQP
@@ -85,7 +86,7 @@ func (d *decoder) decodeCodingUnit(x, y, size int) {
 	}
 }
 
-// decodePCMSamples reads samples as they are: PCM (7.3.8.7).
+// decodePCMSamples reads the uncompressed samples of a PCM coding unit (7.3.8.7).
 func (d *decoder) decodePCMSamples() {
 	u, r := d.cu, &bitReader{data: d.remainingBytes()}
 	for c, p := range d.planes {
@@ -101,7 +102,7 @@ func (d *decoder) decodePCMSamples() {
 	d.markDecoded(u.x, u.y, u.log2Size)
 }
 
-// decodeLumaModes is 8.4.2.
+// decodeLumaModes decodes the luma intra prediction modes of the current coding unit (8.4.2).
 func (d *decoder) decodeLumaModes() {
 	u := &d.cu
 	parts, size := 1+3*boolToInt(u.splitNxN), u.log2Size-boolToInt(u.splitNxN)
@@ -125,6 +126,7 @@ func (d *decoder) decodeLumaModes() {
 	}
 }
 
+// mostProbableModes returns the three most probable intra prediction modes for the block at (x, y).
 func (d *decoder) mostProbableModes(x, y int) [3]int {
 	a, b := modeDC, modeDC
 	if d.isInsideCTB(x) || d.leftCTBAvailable {
@@ -155,7 +157,7 @@ func (d *decoder) setIntraMode(x, y, size, mode int) {
 	}
 }
 
-// decodeChromaModes is 8.4.3.
+// decodeChromaModes decodes the chroma intra prediction modes of the current coding unit (8.4.3).
 func (d *decoder) decodeChromaModes() {
 	u := &d.cu
 	for i := range 4 * boolToInt(d.sps.chromaFormat != 0) {
@@ -177,8 +179,9 @@ func (d *decoder) decodeChromaModes() {
 	}
 }
 
-// decodeTransformTree is 7.3.8.8. For Cb and Cr, coded has a bit for each block with coefficients:
-// 4:2:2 has two, one above the other.
+// decodeTransformTree decodes a transform tree (7.3.8.8). For each of Cb and Cr, coded has one bit
+// for each block that has coefficients. In 4:2:2 pictures there are two such blocks, one above the
+// other.
 func (d *decoder) decodeTransformTree(x, y, size int, coded [2]int) {
 	s, u := d.sps, &d.cu
 	depth := u.log2Size - size
@@ -204,7 +207,7 @@ func (d *decoder) decodeTransformTree(x, y, size int, coded [2]int) {
 	}
 }
 
-// decodeTransformUnit is 7.3.8.10.
+// decodeTransformUnit decodes a transform unit (7.3.8.10).
 func (d *decoder) decodeTransformUnit(x, y, size int, luma bool, coded [2]int) {
 	s, u := d.sps, &d.cu
 	if d.pps.qpDeltaEnabled && !d.qpDeltaCoded && (luma || coded != [2]int{}) {
@@ -212,7 +215,7 @@ func (d *decoder) decodeTransformUnit(x, y, size int, luma bool, coded [2]int) {
 	}
 	d.reconstructBlock(transformBlock{0, x, y, size, int(d.blockInfoAt(x, y).intraMode)}, luma)
 	d.markDecoded(x, y, size)
-	if size == 2 && s.chromaFormat != 3 { // four of them share their chroma, which comes with the last
+	if size == 2 && s.chromaFormat != 3 { // four luma blocks share chroma blocks, which follow the last one
 		if x&y&4 == 0 {
 			return
 		}
@@ -227,7 +230,7 @@ func (d *decoder) decodeTransformUnit(x, y, size int, luma bool, coded [2]int) {
 	}
 }
 
-// decodeQPDelta is 7.3.8.14 and 8.6.1.
+// decodeQPDelta decodes the QP delta and derives the QP from it (7.3.8.14, 8.6.1).
 func (d *decoder) decodeQPDelta() {
 	delta := 0
 	for delta < 5 && d.decodeFlag(ctxDeltaQP+min(delta, 1)) {
@@ -245,7 +248,8 @@ func (d *decoder) decodeQPDelta() {
 	d.qp, d.qpDeltaCoded = ((d.predictedQP+delta+bitDepthOffset)%qpRange+qpRange)%qpRange-bitDepthOffset, true
 }
 
-// markDecoded notes that others may be predicted from a block, and which of its edges are smoothed (8.7.2).
+// markDecoded marks a block as available for predicting other blocks, and records which of its
+// edges are to be deblocked (8.7.2).
 func (d *decoder) markDecoded(x, y, size int) {
 	var left, above uint8
 	if !d.header.deblocking.disabled {

@@ -1,15 +1,15 @@
 package hevc
 
-// edgeSegment is a piece of the border between two blocks, as long as a cell.
+// edgeSegment is a segment of the boundary between two blocks. It is four luma samples long.
 type edgeSegment struct {
 	pix                   []uint16
-	stepAcross, stepAlong int  // the steps over it and along it
-	maxSample             int  // the highest value of a sample
-	filterP, filterQ      bool // which sides may change
+	stepAcross, stepAlong int // index steps across and along the edge
+	maxSample             int
+	filterP, filterQ      bool // whether the samples before (P) and after (Q) the edge may change
 }
 
-// deblock smooths all edges to the left of blocks, or all above them (8.7.2). Between
-// intra blocks the strength is always 2.
+// deblock applies the deblocking filter to all vertical edges (edgeLeft) or all horizontal edges
+// (edgeAbove) (8.7.2). The boundary strength between intra blocks is always 2.
 func (d *decoder) deblock(side uint8) {
 	dx, dy := boolToInt(side == edgeLeft), boolToInt(side == edgeAbove)
 	for y := 0; y < d.sps.height; y += 4 << dy {
@@ -40,19 +40,21 @@ func (d *decoder) deblockEdge(x, y, dx, dy int) {
 	}
 }
 
-// sample is one from the edge on, or before it where i is negative.
+// sample returns the sample at distance i across the edge. Index 0 is the first sample after the
+// edge, and negative indexes are before it.
 func (e *edgeSegment) sample(at, i int) int { return int(e.pix[at+i*e.stepAcross]) }
 
 func (e *edgeSegment) setSample(at, i, v int) {
 	e.pix[at+i*e.stepAcross] = uint16(clip(v, 0, e.maxSample))
 }
 
-// secondDifferences tells how far from straight a line is, before the edge and after it.
+// secondDifferences returns the absolute second differences of one line of samples before and after
+// the edge.
 func (e *edgeSegment) secondDifferences(at int) (p, q int) {
 	return abs(e.sample(at, -3) - 2*e.sample(at, -2) + e.sample(at, -1)), abs(e.sample(at, 2) - 2*e.sample(at, 1) + e.sample(at, 0))
 }
 
-// filterLuma is 8.7.2.5.3.
+// filterLuma chooses and applies the filter for the four lines of a luma edge (8.7.2.5.3).
 func (e *edgeSegment) filterLuma(at, beta, tc int) {
 	last := at + 3*e.stepAlong
 	p0, q0 := e.secondDifferences(at)
@@ -70,13 +72,14 @@ func (e *edgeSegment) filterLuma(at, beta, tc int) {
 	}
 }
 
-// canUseStrongFilter is 8.7.2.5.6.
+// canUseStrongFilter reports whether a line of samples is flat enough for the strong filter
+// (8.7.2.5.6).
 func (e *edgeSegment) canUseStrongFilter(at, secondDiff, beta, tc int) bool {
 	p, q := e.sample(at, -1), e.sample(at, 0)
 	return 2*secondDiff < beta>>2 && abs(e.sample(at, -4)-p)+abs(e.sample(at, 3)-q) < beta>>3 && abs(p-q) < (5*tc+1)>>1
 }
 
-// applyStrongFilter and weak are 8.7.2.5.7.
+// applyStrongFilter applies the strong luma filter to one line of samples (8.7.2.5.7).
 func (e *edgeSegment) applyStrongFilter(at, limit int) {
 	p0, p1, p2, q0, q1, q2 := e.sample(at, -1), e.sample(at, -2), e.sample(at, -3), e.sample(at, 0), e.sample(at, 1), e.sample(at, 2)
 	if e.filterP {
@@ -91,6 +94,7 @@ func (e *edgeSegment) applyStrongFilter(at, limit int) {
 	}
 }
 
+// applyWeakFilter applies the normal luma filter to one line of samples (8.7.2.5.7).
 func (e *edgeSegment) applyWeakFilter(at, tc int, filterP1, filterQ1 bool) {
 	p0, p1, q0, q1 := e.sample(at, -1), e.sample(at, -2), e.sample(at, 0), e.sample(at, 1)
 	delta := (9*(q0-p0) - 3*(q1-p1) + 8) >> 4
@@ -110,7 +114,7 @@ func (e *edgeSegment) applyWeakFilter(at, tc int, filterP1, filterQ1 bool) {
 	}
 }
 
-// filterChroma is 8.7.2.5.8.
+// filterChroma filters the given number of lines of a chroma edge (8.7.2.5.8).
 func (e *edgeSegment) filterChroma(at, lines, tc int) {
 	for ; lines > 0; at, lines = at+e.stepAlong, lines-1 {
 		p, q := e.sample(at, -1), e.sample(at, 0)

@@ -5,56 +5,57 @@ import (
 	"fmt"
 )
 
-// decoder is one picture in the making. Places are in pixels, and sizes of blocks are logarithms.
+// decoder holds the state for decoding one picture. Positions are in luma samples, and block sizes
+// are base-2 logarithms.
 type decoder struct {
 	sps          *sequenceParamSet
 	pps          *pictureParamSet
 	scalingLists *scalingLists
 	planes       []Plane
 	blockInfos   []blockInfo       // in rows of sps.width/4
-	ctbs         []codingTreeBlock // in rows of columns
+	ctbs         []codingTreeBlock // in rows of widthInCTBs
 	widthInCTBs  int
-	ctbOrder     []int // of the trees, tile by tile
-	nextCTB      int   // in order
+	ctbOrder     []int // indexes into ctbs in decoding order, tile by tile
+	nextCTB      int   // index into ctbOrder
 
 	cabacDecoder
-	wavefrontModels     contextModels // after the second tree of the last row
+	wavefrontModels     contextModels // saved after the second CTB of the previous row
 	header              *sliceHeader
-	regionID            uint16 // counts slices and tiles: nothing is predicted from another one
-	leftCTBAvailable    bool   // the tree to the left is of this region
+	regionID            uint16 // counts slices and tiles; prediction never crosses regions
+	leftCTBAvailable    bool   // the CTB to the left is in the same region
 	aboveCTBAvailable   bool
-	hasUnfilteredBlocks bool // some cell is unfiltered
+	hasUnfilteredBlocks bool // some block is exempt from the in-loop filters
 
 	qp, predictedQP int
-	qpDeltaCoded    bool // of this group of units
+	qpDeltaCoded    bool // the QP delta of this quantization group was decoded
 	cu              codingUnit
 
-	coeffs               [32 * 32]int32 // Invariant: zero between two blocks
-	maxCoeffX, maxCoeffY int            // of those that are not zero
-	transformTemp        [32 * 32]int32 // between the two passes of a transform
+	coeffs               [32 * 32]int32 // all zero between blocks
+	maxCoeffX, maxCoeffY int            // the largest coordinates of the non-zero coefficients
+	transformTemp        [32 * 32]int32 // the result of the first transform pass
 }
 
-// blockInfo is what is known of 4 by 4 pixels.
+// blockInfo holds the decoding state of a block of 4 by 4 luma samples.
 type blockInfo struct {
-	regionID               uint16 // zero until it is decoded
+	regionID               uint16 // zero until the block is decoded
 	codingDepth, intraMode uint8
 	qp                     int8
 	flags                  uint8
 }
 
-// Marks of a cell.
+// Bits of blockInfo.flags.
 const (
 	edgeLeft = 1 << iota
 	edgeAbove
 	skipLoopFilters
 )
 
-// codingTreeBlock is a coding tree block.
+// codingTreeBlock holds the state of one coding tree block (CTB).
 type codingTreeBlock struct {
 	header    *sliceHeader
 	regionID  uint16
 	tileIndex int
-	column    int // within its tile
+	column    int // relative to its tile
 	sao       [3]saoParams
 }
 
@@ -93,7 +94,7 @@ func (s *sequenceParamSet) newPlane(depth, shiftX, shiftY int) Plane {
 
 func (d *decoder) blockInfoAt(x, y int) *blockInfo { return &d.blockInfos[y>>2*(d.sps.width>>2)+x>>2] }
 
-// blockInfoRow is the cells of one row of a block.
+// blockInfoRow returns the blockInfo entries for one row of a square block.
 func (d *decoder) blockInfoRow(x, y, size int) []blockInfo {
 	return d.blockInfos[y>>2*(d.sps.width>>2)+x>>2:][:1<<size>>2]
 }
@@ -102,15 +103,17 @@ func (d *decoder) ctbAt(x, y int) *codingTreeBlock {
 	return &d.ctbs[y>>d.sps.log2CTBSize*d.widthInCTBs+x>>d.sps.log2CTBSize]
 }
 
-// isInsideCTB reports whether a column or a row is not the first of its tree.
+// isInsideCTB reports whether an x or y coordinate is past the first column or row of its CTB.
 func (d *decoder) isInsideCTB(at int) bool { return at&(1<<d.sps.log2CTBSize-1) != 0 }
 
-// canFilterAcross reports whether filters may reach from a tree into one that came before it.
+// canFilterAcross reports whether the in-loop filters may cross from a CTB into one that was
+// decoded earlier.
 func (d *decoder) canFilterAcross(later, earlier *codingTreeBlock) bool {
 	return (later.header == earlier.header || later.header.deblocking.filterAcrossSlices) && (later.tileIndex == earlier.tileIndex || d.pps.filterAcrossTiles)
 }
 
-// finishPicture filters the picture, and cuts off what only fills its last blocks.
+// finishPicture applies the in-loop filters and crops the picture to the conformance window, which
+// removes the padding of the last blocks.
 func (d *decoder) finishPicture() *Picture {
 	d.deblock(edgeLeft)
 	d.deblock(edgeAbove)

@@ -1,8 +1,11 @@
-// Package hevc decodes a picture of HEVC that stands by itself (intra): all that a HEIC
-// holds, and the first frame of a film. It follows ITU-T H.265, whose sections the comments
-// name: 8 to 12 bits, any format of chroma, none of the tools of the range extensions.
+// Package hevc decodes intra-coded HEVC pictures, which do not depend on other pictures. That
+// covers every picture in a HEIC file and the first frame of a video.
 //
-// HEVC has patents. The build tag nohevc keeps this package out of the program.
+// The decoder follows ITU-T H.265, and section numbers in the comments refer to that standard. It
+// supports 8 to 12 bits per sample and every chroma format, but none of the coding tools of the
+// range extensions.
+//
+// HEVC is covered by patents. The build tag nohevc keeps this package out of the program.
 package hevc
 
 import (
@@ -11,16 +14,16 @@ import (
 	"fmt"
 )
 
-// What Decode refuses.
+// Errors that [Decode] returns.
 var (
 	ErrMalformed   = errors.New("hevc: broken")
 	ErrUnsupported = errors.New("hevc: not supported")
 	ErrTooLarge    = errors.New("hevc: too large")
 )
 
-// Types of units (table 7-1).
+// NAL unit types (table 7-1).
 const (
-	nalFirstIRAP      = 16 // from here to nalLastIRAP a film may begin
+	nalFirstIRAP      = 16 // types from here to nalLastIRAP are random access points
 	nalIDRWithLeading = 19
 	nalIDRNoLeading   = 20
 	nalLastIRAP       = 21
@@ -28,34 +31,35 @@ const (
 	nalPPS            = 34
 )
 
-// Plane is the samples of one component.
+// Plane holds the samples of one colour component.
 type Plane struct {
 	Pix                   []uint16
 	Stride, Width, Height int
-	// BitDepth is the bits of a sample.
+	// BitDepth is the number of bits per sample.
 	BitDepth int
-	// ShiftX and ShiftY are 1 where it has a sample for every second pixel, else 0.
+	// ShiftX and ShiftY are 1 if the plane is subsampled by two in that direction, and 0 otherwise.
 	ShiftX, ShiftY int
 }
 
-// ColourInfo is what the samples mean, in the numbers of ITU-T H.273; 2 is unknown.
+// ColourInfo says how to interpret the samples, using the code points of ITU-T H.273. The value 2
+// means unspecified.
 type ColourInfo struct {
 	Primaries, Transfer, Matrix int
 	FullRange                   bool
 }
 
-// Picture is a decoded picture: Y, and unless it is grey Cb and Cr.
+// Picture is a decoded picture. Its planes are Y and, unless it is monochrome, Cb and Cr.
 type Picture struct {
 	Planes     []Plane
 	ColourInfo ColourInfo
 }
 
-// Decode decodes the first picture in a list of NAL units, its parameter sets before it.
-// It takes no more than about memory bytes.
+// Decode decodes the first picture in a list of NAL units. The parameter sets must precede the
+// picture. Decode returns [ErrTooLarge] instead of using more than about maxBytes of memory.
 func Decode(units [][]byte, maxBytes int) (*Picture, error) {
 	s := streamState{maxBytes: maxBytes, rawSPS: map[int][]byte{}, rawPPS: map[int][]byte{}}
 	for _, u := range units {
-		if len(u) < 3 || u[0]&1 != 0 || u[1]>>3 != 0 { // of another layer
+		if len(u) < 3 || u[0]&1 != 0 || u[1]>>3 != 0 { // too short, or not in the base layer
 			continue
 		}
 		if err := s.handleNALUnit(int(u[0]>>1&63), u[2:]); err != nil {
@@ -68,7 +72,8 @@ func Decode(units [][]byte, maxBytes int) (*Picture, error) {
 	return nil, fmt.Errorf("%w: the picture is not whole", ErrMalformed)
 }
 
-// streamState is what the units so far have said. Parameter sets are parsed when they are used.
+// streamState holds the state that the NAL units so far have established. Parameter sets are stored
+// by ID and parsed when they are used.
 type streamState struct {
 	maxBytes       int
 	rawSPS, rawPPS map[int][]byte
@@ -91,6 +96,8 @@ func (s *streamState) handleNALUnit(nalType int, payload []byte) error {
 	return nil
 }
 
+// handleSliceSegment decodes a slice segment NAL unit, and starts the picture if the segment is the
+// first.
 func (s *streamState) handleSliceSegment(nalType int, r *bitReader) (err error) {
 	first := r.readFlag()
 	if nalType >= nalFirstIRAP {
@@ -111,6 +118,8 @@ func (s *streamState) handleSliceSegment(nalType int, r *bitReader) (err error) 
 	return s.pictureDecoder.decodeSliceSegment(r, nalType, first)
 }
 
+// startPicture parses the picture parameter set with the given ID and its sequence parameter set,
+// and returns a decoder for the picture.
 func (s *streamState) startPicture(id int) (*decoder, error) {
 	p, err := parsePPS(&bitReader{data: s.rawPPS[id]})
 	if err != nil {
@@ -120,14 +129,15 @@ func (s *streamState) startPicture(id int) (*decoder, error) {
 	if err != nil {
 		return nil, err
 	}
-	halfBytes := [4]int64{5, 7, 9, 13}[q.chromaFormat] // of a pixel: its samples, and its share of a cell
+	halfBytes := [4]int64{5, 7, 9, 13}[q.chromaFormat] // per pixel: its samples and its share of a blockInfo
 	if int64(q.width)*int64(q.height)*halfBytes/2 > int64(s.maxBytes) {
 		return nil, fmt.Errorf("%w: %d by %d pixels", ErrTooLarge, q.width, q.height)
 	}
 	return newDecoder(q, p)
 }
 
-// removeEmulationPrevention takes out the bytes that keep start codes out of a unit (7.4.2).
+// removeEmulationPrevention removes the emulation prevention bytes, which keep start codes out of a
+// NAL unit (7.4.2).
 func removeEmulationPrevention(b []byte) []byte {
 	return bytes.ReplaceAll(b, []byte{0, 0, 3}, []byte{0, 0})
 }

@@ -16,7 +16,7 @@ import (
 
 func splitNALUnits(stream []byte) [][]byte { return bytes.Split(stream, []byte{0, 0, 1}) }
 
-// frameMD5 is what ffmpeg's format md5 says of a frame.
+// frameMD5 returns the checksum that FFmpeg's md5 output format gives for the frame.
 func frameMD5(p *Picture) string {
 	var raw []byte
 	for _, plane := range p.Planes {
@@ -31,7 +31,8 @@ func frameMD5(p *Picture) string {
 	return fmt.Sprintf("%x", md5.Sum(raw))
 }
 
-// loadTestStreams returns the streams that testdata/make.sh made, by name; REDHEN_HEVC names a folder with others.
+// loadTestStreams returns the streams that testdata/make.sh generated, by file name. Set
+// REDHEN_HEVC to read the streams from another folder.
 func loadTestStreams(t testing.TB) map[string][]byte {
 	t.Helper()
 	paths, _ := filepath.Glob(filepath.Join(cmp.Or(os.Getenv("REDHEN_HEVC"), "testdata"), "*.265"))
@@ -49,7 +50,8 @@ func loadTestStreams(t testing.TB) map[string][]byte {
 	return all
 }
 
-// The name of each stream has the beginning of the sum of what ffmpeg decodes.
+// The file name of each stream contains a prefix of the checksum of FFmpeg's decoded frame, which
+// the decoder must reproduce.
 func TestDecode_MatchesFFmpeg(t *testing.T) {
 	for name, b := range loadTestStreams(t) {
 		p, err := Decode(splitNALUnits(b), 1<<28)
@@ -78,7 +80,7 @@ func FuzzDecode(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if p, err := Decode(splitNALUnits(b), 1<<18); err == nil {
-			frameMD5(p) // all its rows are there
+			frameMD5(p) // panics if a row is missing
 		}
 	})
 }

@@ -2,7 +2,7 @@ package hevc
 
 import "fmt"
 
-// pictureParamSet is a picture parameter set (7.3.2.3).
+// pictureParamSet is a picture parameter set (PPS, 7.3.2.3).
 type pictureParamSet struct {
 	id, spsID            int
 	initQP               int
@@ -10,22 +10,22 @@ type pictureParamSet struct {
 	qpDeltaEnabled       bool
 	qpDeltaDepth         int
 	signHidingEnabled    bool
-	transformSkipEnabled bool // transforms may be skipped
-	losslessEnabled      bool // units may be
-	wavefrontEnabled     bool // each row of blocks starts from the contexts of the one above
+	transformSkipEnabled bool // blocks may skip the transform
+	losslessEnabled      bool // coding units may be lossless
+	wavefrontEnabled     bool // each CTB row starts from the contexts of the row above
 	scalingLists         *scalingLists
 	deblocking           deblockParams
 
 	tilesEnabled      bool
-	tileSizes         [2][]int // of columns and rows, in blocks; zeros where they are even
+	tileSizes         [2][]int // column widths and row heights in CTBs; zeros if uniform
 	filterAcrossTiles bool
 
-	// What the header of a slice has.
+	// The fields below determine which syntax elements a slice header has.
 	dependentSlicesEnabled, hasSliceChromaQPOffsets, deblockOverrideEnabled, hasSliceHeaderExtension bool
 	extraSliceHeaderBits, outputFlagBits                                                             int
 }
 
-// deblockParams is how edges of blocks are smoothed.
+// deblockParams holds the settings of the deblocking filter.
 type deblockParams struct {
 	disabled, filterAcrossSlices bool
 	betaOffset, tcOffset         int
@@ -82,7 +82,8 @@ func (p *pictureParamSet) parseTiles(r *bitReader) {
 	p.filterAcrossTiles = r.readFlag()
 }
 
-// tileBoundaries returns where the tiles of a line of n blocks begin, and n; nil if they do not fit (6.5.1).
+// tileBoundaries returns the start of each tile in a row or column of n CTBs, followed by n. It
+// returns nil if the tiles do not fit (6.5.1).
 func tileBoundaries(sizes []int, n int) []int {
 	list := []int{0}
 	for i, size := range sizes {
@@ -98,10 +99,11 @@ func tileBoundaries(sizes []int, n int) []int {
 	return list
 }
 
-// scalingLists is the weights of coefficients, by size of block and component.
+// scalingLists holds the quantization matrices by block size and colour component.
 type scalingLists [4][6]scalingMatrix
 
-// scalingMatrix are those of a block of up to 8 by 8, eight in a row; larger blocks stretch them.
+// scalingMatrix is a quantization matrix of up to 8 by 8 weights, stored in rows of eight. Larger
+// blocks use an upsampled version.
 type scalingMatrix struct {
 	weights  [64]uint8
 	dcWeight uint8
@@ -115,7 +117,7 @@ func defaultScalingLists() *scalingLists {
 			w.dcWeight = 16
 			for i, at := range scanTables[3][scanDiagonal] {
 				if w.weights[at.y*8+at.x] = 16; size > 0 {
-					w.weights[at.y*8+at.x] = defaultIntraScalingList[i] // those for motion differ, and are never used
+					w.weights[at.y*8+at.x] = defaultIntraScalingList[i] // the inter defaults differ but are never used
 				}
 			}
 		}
@@ -123,7 +125,7 @@ func defaultScalingLists() *scalingLists {
 	return s
 }
 
-// parseScalingLists reads scaling_list_data (7.3.4).
+// parseScalingLists parses scaling_list_data (7.3.4).
 func parseScalingLists(r *bitReader) *scalingLists {
 	s := defaultScalingLists()
 	for size := range s {
@@ -152,7 +154,8 @@ func (w *scalingMatrix) parse(r *bitReader, size int) {
 	}
 }
 
-// weightAt is the weight of a coefficient in a block of a size.
+// weightAt returns the weight of the coefficient at (x, y) in a block whose size has the given
+// base-2 logarithm.
 func (w *scalingMatrix) weightAt(x, y, size int) int {
 	if size > 3 && x+y == 0 {
 		return int(w.dcWeight)

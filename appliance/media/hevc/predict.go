@@ -1,12 +1,15 @@
 package hevc
 
-// transformBlock is a square of one plane, in its samples.
+// transformBlock is a square block of one plane. Its position is in samples of that plane, and mode
+// is its intra prediction mode.
 type transformBlock struct{ plane, x, y, log2Size, mode int }
 
-// referenceSamples is the samples around a block of n by n: up its left side from 2n below its top, the
-// corner at 2n, and 2n along its top.
+// referenceSamples holds the neighbouring samples from which a block of n by n samples is
+// predicted. Indexes 0 to 2n-1 run up the left side, starting 2n samples below the top. Index 2n is
+// the top-left corner, and the next 2n entries run along the top.
 type referenceSamples [4*32 + 1]int32
 
+// reconstructBlock predicts a block and, if it has coded coefficients, adds its residual.
 func (d *decoder) reconstructBlock(b transformBlock, coded bool) {
 	d.predictIntra(b)
 	if coded {
@@ -14,7 +17,7 @@ func (d *decoder) reconstructBlock(b transformBlock, coded bool) {
 	}
 }
 
-// predictIntra is 8.4.4.2.
+// predictIntra writes the intra prediction of a block to its plane (8.4.4.2).
 func (d *decoder) predictIntra(b transformBlock) {
 	p, n := &d.planes[b.plane], 1<<b.log2Size
 	var r referenceSamples
@@ -34,7 +37,8 @@ func (d *decoder) predictIntra(b transformBlock) {
 	}
 }
 
-// gatherReferenceSamples reads the rim; what is not there repeats what comes before it (8.4.4.2.2).
+// gatherReferenceSamples reads the reference samples of a block. An unavailable sample repeats the
+// one before it (8.4.4.2.2).
 func (d *decoder) gatherReferenceSamples(r *referenceSamples, b transformBlock) {
 	p, n := &d.planes[b.plane], 1<<b.log2Size
 	filled := 0
@@ -68,7 +72,7 @@ func (d *decoder) gatherReferenceSamples(r *referenceSamples, b transformBlock) 
 	}
 }
 
-// smooth is 8.4.4.2.3.
+// smooth filters the reference samples (8.4.4.2.3).
 func (r *referenceSamples) smooth(n int, strong bool, depth int) {
 	straight := func(from int) bool { return abs(int(r[from]+r[from+64]-2*r[from+32])) < 1<<(depth-5) }
 	if strong && straight(0) && straight(64) {
@@ -84,7 +88,7 @@ func (r *referenceSamples) smooth(n int, strong bool, depth int) {
 	}
 }
 
-// predictPlanar is 8.4.4.2.4.
+// predictPlanar performs planar intra prediction (8.4.4.2.4).
 func (r *referenceSamples) predictPlanar(out []uint16, stride, size int) {
 	n := 1 << size
 	above, right, below := r[2*n+1:][:n], r[3*n+1], r[n-1]
@@ -98,7 +102,7 @@ func (r *referenceSamples) predictPlanar(out []uint16, stride, size int) {
 	}
 }
 
-// predictDC is 8.4.4.2.5.
+// predictDC performs DC intra prediction (8.4.4.2.5).
 func (r *referenceSamples) predictDC(out []uint16, stride, size int, filterEdges bool) {
 	n := 1 << size
 	mean := int32(n)
@@ -122,14 +126,15 @@ func (r *referenceSamples) predictDC(out []uint16, stride, size int, filterEdges
 	}
 }
 
-// predictAngular is 8.4.4.2.6. Modes that look to the left are those that look up, mirrored.
+// predictAngular performs angular intra prediction (8.4.4.2.6). The horizontal modes are computed
+// as mirrored vertical modes.
 func (r *referenceSamples) predictAngular(out []uint16, p *Plane, b transformBlock, filterEdges bool) {
 	n, angle := 1<<b.log2Size, intraPredAngles[b.mode]
 	direction, along, across := 1, 1, p.Stride
 	if b.mode < 18 {
 		direction, along, across = -1, p.Stride, 1
 	}
-	var ref [32 + 2*32 + 2]int32 // the corner is at 32
+	var ref [32 + 2*32 + 2]int32 // the corner sample is at index 32
 	for i := range 2*n + 1 {
 		ref[32+i] = r[2*n+direction*i]
 	}

@@ -2,23 +2,23 @@ package hevc
 
 import "slices"
 
-// residualState is how far the reading of a block has come (7.3.8.11). They come in groups of
-// 4 by 4, from the last to the first.
+// residualState is the state for parsing the coefficients of one block (7.3.8.11). Coefficients are
+// coded in sub-blocks of 4 by 4, from the last to the first.
 type residualState struct {
 	transformBlock
 	scanOrder       int
-	isChroma        int // 1 for Cb and Cr
+	isChroma        int // 1 for Cb and Cr, 0 for luma
 	codedSubBlocks  [9][9]bool
-	prevHadGreater1 bool // the last group had a level above one
+	prevHadGreater1 bool // the previous sub-block had a level greater than one
 	scaleFactor     int64
 	matrix          *scalingMatrix
 
-	numSignificant int // of this group, that are not zero
+	numSignificant int // non-zero coefficients in the current sub-block
 	scanPositions  [16]int
 	levels         [16]int
 }
 
-// decodeResidual reads what the prediction of a block lacks, and adds it.
+// decodeResidual decodes the residual of a block and adds it to the prediction.
 func (d *decoder) decodeResidual(b transformBlock) {
 	c := residualState{transformBlock: b, scanOrder: d.scanOrderFor(b), isChroma: min(b.plane, 1)}
 	skip := d.pps.transformSkipEnabled && !d.cu.lossless && b.log2Size == 2 && d.decodeFlag(ctxTransformSkip+c.isChroma)
@@ -43,7 +43,7 @@ func (d *decoder) decodeResidual(b transformBlock) {
 	d.transformAndAdd(b, skip)
 }
 
-// scanOrderFor is scanIdx (7.4.9.11).
+// scanOrderFor returns the coefficient scan order of a block, scanIdx (7.4.9.11).
 func (d *decoder) scanOrderFor(b transformBlock) int {
 	switch {
 	case b.log2Size > 3 || b.log2Size == 3 && b.plane > 0 && d.sps.chromaFormat != 3:
@@ -56,7 +56,8 @@ func (d *decoder) scanOrderFor(b transformBlock) int {
 	return scanDiagonal
 }
 
-// planeQP is the quantizer of a plane, from zero on (8.6.1).
+// planeQP returns the quantization parameter (QP) of a plane, offset so that it starts at zero
+// (8.6.1).
 func (d *decoder) planeQP(plane int) int {
 	bitDepthOffset := 6 * (d.planes[plane].BitDepth - 8)
 	if plane == 0 {
@@ -75,7 +76,7 @@ func (d *decoder) mapChromaQP(qp int) int {
 	return chromaQPTable[qp-30]
 }
 
-// decodeLastPosition reads where the last coefficient is (9.3.4.2.3).
+// decodeLastPosition decodes the position of the last significant coefficient (9.3.4.2.3).
 func (d *decoder) decodeLastPosition(c *residualState) scanPosition {
 	offset, shift := 3*(c.log2Size-2)+(c.log2Size-1)>>2, (c.log2Size+1)>>2
 	if c.isChroma == 1 {
@@ -98,7 +99,8 @@ func (d *decoder) decodeLastPosition(c *residualState) scanPosition {
 	return scanPosition{uint8(at[0]), uint8(at[1])}
 }
 
-// decodeSignificanceMap reads which places of a group are not zero. One in the middle first says whether any is.
+// decodeSignificanceMap decodes which coefficients of a sub-block are non-zero. A sub-block that is
+// neither the first nor the last starts with a flag that says whether any is.
 func (d *decoder) decodeSignificanceMap(c *residualState, g scanPosition, from int, middle bool) {
 	codedNeighbours := boolToInt(c.codedSubBlocks[g.y][g.x+1]) + 2*boolToInt(c.codedSubBlocks[g.y+1][g.x])
 	if middle && !d.decodeFlag(ctxCodedSubBlock+2*c.isChroma+min(codedNeighbours, 1)) {
@@ -131,7 +133,7 @@ func (d *decoder) decodeSignificanceMap(c *residualState, g scanPosition, from i
 	}
 }
 
-// decodeLevels reads the values of a group's coefficients, with their signs.
+// decodeLevels decodes the magnitudes and signs of the coefficients of a sub-block.
 func (d *decoder) decodeLevels(c *residualState, isDCSubBlock bool) {
 	firstGreater1 := d.decodeGreaterFlags(c, isDCSubBlock)
 	hidden := d.pps.signHidingEnabled && !d.cu.lossless && c.scanPositions[0]-c.scanPositions[c.numSignificant-1] > 3
@@ -150,8 +152,9 @@ func (d *decoder) decodeLevels(c *residualState, isDCSubBlock bool) {
 	}
 }
 
-// decodeGreaterFlags reads which of the first eight are above one, and if the first such is above
-// two; it returns which that is (9.3.4.2.6).
+// decodeGreaterFlags decodes which of the first eight levels are greater than one, and whether the
+// first such level is greater than two. It returns the index of that level, or -1 if there is none
+// (9.3.4.2.6).
 func (d *decoder) decodeGreaterFlags(c *residualState, isDCSubBlock bool) (firstGreater1 int) {
 	set := 2*boolToInt(!isDCSubBlock && c.isChroma == 0) + boolToInt(c.prevHadGreater1) + 4*c.isChroma
 	firstGreater1 = -1
@@ -171,16 +174,16 @@ func (d *decoder) decodeGreaterFlags(c *residualState, isDCSubBlock bool) (first
 	return firstGreater1
 }
 
-// decodeLevelRemainder is coeff_abs_level_remaining (9.3.3.11).
+// decodeLevelRemainder decodes coeff_abs_level_remaining (9.3.3.11).
 func (d *decoder) decodeLevelRemainder(rice int) int {
-	n := d.decodeBypassUnary(22) // 16 bits need no more
+	n := d.decodeBypassUnary(22) // enough for 16-bit values
 	if n <= 3 {
 		return n<<rice + d.decodeBypass(rice)
 	}
 	return (1<<(n-3)+2)<<rice + d.decodeBypass(n-3+rice)
 }
 
-// dequantize puts the coefficients of a group into their block (8.6.3).
+// dequantize scales the coefficients of a sub-block and stores them in d.coeffs (8.6.3).
 func (d *decoder) dequantize(c *residualState, g scanPosition) {
 	shift, scan := uint(d.planes[c.plane].BitDepth+c.log2Size-5)&63, scanTables[2][c.scanOrder]
 	for i, level := range c.levels[:c.numSignificant] {

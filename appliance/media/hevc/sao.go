@@ -1,19 +1,20 @@
 package hevc
 
-// Kinds of offsets; zero is none.
+// Types of sample adaptive offset (SAO). Zero means that no offset is applied.
 const (
 	saoBandOffset = 1
 	saoEdgeOffset = 2
 )
 
-// saoParams is what is added to one plane of a tree at the very end: SAO (8.7.3).
+// saoParams holds the sample adaptive offset (SAO) parameters for one plane of a CTB. SAO is the
+// last filter stage (8.7.3).
 type saoParams struct {
 	saoType         uint8
-	bandOrDirection uint8 // the first band, or the direction
+	bandOrDirection uint8 // the first band, or the edge direction
 	offsets         [4]int8
 }
 
-// parseSAO is 7.3.8.3.
+// parseSAO parses the SAO parameters of the CTB with the given index (7.3.8.3).
 func (d *decoder) parseSAO(at int) {
 	all := &d.ctbs[at].sao
 	switch {
@@ -54,11 +55,12 @@ func (d *decoder) parseSAOOffsets(o *saoParams, c int) {
 	o.bandOrDirection = uint8(d.decodeBypass(5))
 }
 
-// applySAO goes through a plane row by row, and keeps two rows as they were.
+// applySAO applies SAO to plane c row by row. It keeps unfiltered copies of the previous and the
+// current row.
 func (d *decoder) applySAO(c int) {
 	p := &d.planes[c]
 	width := 1 << d.sps.log2CTBSize >> p.ShiftX
-	original := [3][]uint16{make([]uint16, p.Width), make([]uint16, p.Width)} // above, here, below
+	original := [3][]uint16{make([]uint16, p.Width), make([]uint16, p.Width)} // the previous, current and next row
 	for y := range p.Height {
 		row := p.Pix[y*p.Stride:][:p.Width]
 		original = [3][]uint16{original[1], original[0], p.Pix[(y+1)*p.Stride:]}
@@ -88,8 +90,9 @@ func (o *saoParams) applyBandOffset(row []uint16, depth int) {
 	}
 }
 
-// applyEdgeOffset changes the samples of one row of a tree by how they stand between two neighbours.
-// Only the first and the last can have other trees for neighbours than the rest.
+// applyEdgeOffset applies the edge offset to one row of a CTB. The offset depends on how each
+// sample compares with two neighbours. Only the first and the last sample can have neighbours in
+// different CTBs than the samples between them.
 func (d *decoder) applyEdgeOffset(p *Plane, o *saoParams, original *[3][]uint16, from, to, y int) {
 	dx, dy := [4]int{1, 0, 1, -1}[o.bandOrDirection], boolToInt(o.bandOrDirection > 0)
 	offsetByCategory, maxSample := [8]int{int(o.offsets[0]), int(o.offsets[1]), 0, int(o.offsets[2]), int(o.offsets[3])}, 1<<p.BitDepth-1
@@ -106,7 +109,8 @@ func (d *decoder) applyEdgeOffset(p *Plane, o *saoParams, original *[3][]uint16,
 	}
 }
 
-// canUseSAONeighbour reports whether the sample at x and y may look at that at u and v.
+// canUseSAONeighbour reports whether SAO may use the sample at (u, v) as a neighbour of the sample
+// at (x, y).
 func (d *decoder) canUseSAONeighbour(p *Plane, x, y, u, v int) bool {
 	if u < 0 || v < 0 || u >= p.Width || v >= p.Height {
 		return false

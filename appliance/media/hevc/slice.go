@@ -4,7 +4,7 @@ import "fmt"
 
 const sliceTypeIntra = 2
 
-// sliceHeader is the header of a slice (7.3.6.1); its dependent segments share it.
+// sliceHeader is the header of a slice (7.3.6.1). The dependent segments of the slice share it.
 type sliceHeader struct {
 	qp              int
 	chromaQPOffsets [2]int
@@ -12,7 +12,7 @@ type sliceHeader struct {
 	deblocking      deblockParams
 }
 
-// decodeSliceSegment decodes a slice segment, from behind the ID of its parameters.
+// decodeSliceSegment decodes a slice segment. The reader must be positioned after the PPS ID.
 func (d *decoder) decodeSliceSegment(r *bitReader, nalType int, first bool) error {
 	dependent := !first && d.pps.dependentSlicesEnabled && r.readFlag()
 	r.require(first || r.readIndex(len(d.ctbs)) == d.ctbOrder[d.nextCTB])
@@ -22,7 +22,7 @@ func (d *decoder) decodeSliceSegment(r *bitReader, nalType int, first bool) erro
 		}
 		d.header = d.parseSliceHeader(r, nalType)
 	}
-	if d.pps.tilesEnabled || d.pps.wavefrontEnabled { // where their bytes begin shows by itself
+	if d.pps.tilesEnabled || d.pps.wavefrontEnabled { // skip the entry points, which sequential decoding does not need
 		if n := r.readUE(len(d.ctbs)); n > 0 {
 			r.skipBits(n * (1 + r.readUE(31)))
 		}
@@ -62,7 +62,8 @@ func (d *decoder) parseSliceHeader(r *bitReader, nalType int) *sliceHeader {
 	return s
 }
 
-// skipReferencePictures skips which pictures are kept for later ones.
+// skipReferencePictures skips the part of a slice header that lists the reference pictures for
+// later pictures.
 func (s *sequenceParamSet) skipReferencePictures(r *bitReader) {
 	if r.skipBits(s.picOrderCountBits); r.readFlag() {
 		r.readIndex(len(s.shortTermRefSets))
@@ -86,7 +87,8 @@ func (s *sequenceParamSet) skipReferencePictures(r *bitReader) {
 	r.skipBits(boolToInt(s.temporalMVPEnabled))
 }
 
-// decodeSegmentData is 7.3.8.1; fresh says that a slice begins.
+// decodeSegmentData decodes the data of a slice segment (7.3.8.1). The argument newSlice says
+// whether the segment starts a slice.
 func (d *decoder) decodeSegmentData(newSlice bool) error {
 	for ; ; newSlice = false {
 		at := d.ctbOrder[d.nextCTB]
@@ -125,7 +127,8 @@ func (d *decoder) isWavefrontRowStart() bool {
 	return d.pps.wavefrontEnabled && d.ctbs[d.ctbOrder[d.nextCTB]].column == 0
 }
 
-// startWavefrontRow begins a row that is not the first of its tile (9.3.1).
+// startWavefrontRow initializes the QP and the contexts for a wavefront row that is not the first
+// row of its tile (9.3.1).
 func (d *decoder) startWavefrontRow(at int) {
 	d.qp = d.header.qp
 	if second := &d.ctbs[at-d.widthInCTBs+1]; second.column == 1 && second.regionID == d.regionID {
@@ -135,7 +138,7 @@ func (d *decoder) startWavefrontRow(at int) {
 	}
 }
 
-// decodeCodingTreeUnit is 7.3.8.2.
+// decodeCodingTreeUnit decodes the coding tree unit with the given index (7.3.8.2).
 func (d *decoder) decodeCodingTreeUnit(at int) {
 	t := &d.ctbs[at]
 	t.header, t.regionID = d.header, d.regionID

@@ -6,29 +6,29 @@ import (
 	"slices"
 )
 
-const maxDimension = 16888 // of the highest level (A.4.1)
+const maxDimension = 16888 // the limit of the highest level (A.4.1)
 
-// sequenceParamSet is a sequence parameter set (7.3.2.2). Sizes of blocks are logarithms.
+// sequenceParamSet is a sequence parameter set (SPS, 7.3.2.2). Block sizes are base-2 logarithms.
 type sequenceParamSet struct {
-	chromaFormat                   int // 0 grey, 1 for 4:2:0, 2 for 4:2:2, 3 for 4:4:4
-	chromaShiftX, chromaShiftY     int // of chroma
+	chromaFormat                   int // 0 for monochrome, 1 for 4:2:0, 2 for 4:2:2, 3 for 4:4:4
+	chromaShiftX, chromaShiftY     int // chroma subsampling
 	width, height                  int
-	conformanceWindow              [4]int // what is cut off, in pixels: left, right, above, below
-	bitDepth                       [2]int // of luma and chroma
+	conformanceWindow              [4]int // luma samples to crop: left, right, top, bottom
+	bitDepth                       [2]int // luma and chroma
 	log2MinCodingSize, log2CTBSize int
 	log2MinTransformSize           int
 	log2MaxTransformSize           int
 	maxTransformDepth              int
-	scalingLists                   *scalingLists // nil for flat
-	saoEnabled                     bool          // SAO
-	strongIntraSmoothing           bool          // smoothing of large blocks
+	scalingLists                   *scalingLists // nil for flat scaling
+	saoEnabled                     bool          // sample adaptive offset
+	strongIntraSmoothing           bool          // applies to the reference samples of large blocks
 	colourInfo                     ColourInfo
 
-	pcmBitDepth                    [2]int // PCM
+	pcmBitDepth                    [2]int // luma and chroma
 	log2MinPCMSize, log2MaxPCMSize int
 	pcmLoopFilterDisabled          bool
 
-	// What only tells how long the header of a slice is.
+	// The fields below are needed only to find the end of a slice header.
 	picOrderCountBits  int
 	shortTermRefSets   [][]int
 	hasLongTermRefs    bool
@@ -36,7 +36,8 @@ type sequenceParamSet struct {
 	temporalMVPEnabled bool
 }
 
-// skipProfileTierLevel skips what stands before the ID of a sequence parameter set (7.3.3).
+// skipProfileTierLevel skips the fields that precede the ID of a sequence parameter set (7.3.3). It
+// returns the number of sub-layers minus one.
 func skipProfileTierLevel(r *bitReader) (subLayers int) {
 	r.skipBits(4)
 	subLayers = r.readBits(3)
@@ -70,7 +71,7 @@ func parseSPS(r *bitReader) (*sequenceParamSet, error) {
 	if r.readFlag() && !s.parseVUI(r) {
 		return s, nil
 	}
-	if r.readFlag() && r.readBits(8)>>7 == 1 && r.readBits(9)&^0b100 != 0 { // that one is about motion
+	if r.readFlag() && r.readBits(8)>>7 == 1 && r.readBits(9)&^0b100 != 0 { // the masked flag affects only inter prediction
 		return nil, fmt.Errorf("%w: range extensions", ErrUnsupported)
 	}
 	return s, nil
@@ -124,7 +125,8 @@ func (s *sequenceParamSet) parseReferenceConfig(r *bitReader) {
 	s.temporalMVPEnabled = r.readFlag()
 }
 
-// parseShortTermRefSet returns how far away the pictures of a set are (7.3.7, 7.4.8).
+// parseShortTermRefSet parses a short-term reference picture set and returns the picture order
+// count deltas of its pictures (7.3.7, 7.4.8).
 func (s *sequenceParamSet) parseShortTermRefSet(r *bitReader, inSlice bool) (set []int) {
 	if len(s.shortTermRefSets) == 0 || !r.readFlag() {
 		before, after := r.readUE(16), r.readUE(16)
@@ -151,8 +153,8 @@ func (s *sequenceParamSet) parseShortTermRefSet(r *bitReader, inSlice bool) (set
 	return set
 }
 
-// parseVUI reads the VUI (E.2.1), and reports whether it came to its end: it does
-// not read the model of a decoder's buffers.
+// parseVUI parses the video usability information (VUI, E.2.1) and reports whether it reached the
+// end. It stops early at hypothetical reference decoder (HRD) parameters, which it cannot parse.
 func (s *sequenceParamSet) parseVUI(r *bitReader) bool {
 	if r.readFlag() && r.readBits(8) == 255 {
 		r.skipBits(32)

@@ -1,8 +1,8 @@
 package hevc
 
-// The tables of the standard. Nothing writes to them.
+// This file holds the tables of the standard. They are never modified.
 
-// Where the contexts of each element begin.
+// The index of the first CABAC context of each syntax element.
 const (
 	ctxSAOMerge          = 0
 	ctxSAOType           = 1
@@ -25,7 +25,7 @@ const (
 	contextCount         = 135
 )
 
-// contextInitValues is initValue for slices of type I (tables 9-5 to 9-37).
+// contextInitValues is the table initValue for I slices (tables 9-5 to 9-37).
 var contextInitValues = [contextCount]uint8{
 	153, 200, 139, 141, 157, 154, 184, 184, 63, 153, 138, 138, 111, 141, 94, 138, 182, 154, 154, 154, 154, 139, 139,
 	110, 110, 124, 125, 140, 153, 125, 127, 140, 109, 111, 143, 127, 111, 79, 108, 123, 63,
@@ -37,7 +37,8 @@ var contextInitValues = [contextCount]uint8{
 	138, 153, 136, 167, 152, 152,
 }
 
-// lpsRangeTable is rangeTabLps.
+// lpsRangeTable is the table rangeTabLps, the range of the least probable symbol by state and
+// quantized range.
 var lpsRangeTable = [64][4]uint8{
 	{128, 176, 208, 240}, {128, 167, 197, 227}, {128, 158, 187, 216}, {123, 150, 178, 205}, {116, 142, 169, 195}, {111, 135, 160, 185}, {105, 128, 152, 175}, {100, 122, 144, 166},
 	{95, 116, 137, 158}, {90, 110, 130, 150}, {85, 104, 123, 142}, {81, 99, 117, 135}, {77, 94, 111, 128}, {73, 89, 105, 122}, {69, 85, 100, 116}, {66, 80, 95, 110},
@@ -49,34 +50,35 @@ var lpsRangeTable = [64][4]uint8{
 	{8, 9, 11, 13}, {7, 9, 11, 12}, {7, 9, 10, 12}, {7, 8, 10, 11}, {6, 8, 9, 11}, {6, 7, 9, 10}, {6, 7, 8, 9}, {2, 2, 2, 2},
 }
 
-// nextStateAfterLPS is transIdxLps.
+// nextStateAfterLPS is the table transIdxLps, the state that follows a least probable symbol.
 var nextStateAfterLPS = [64]uint8{
 	0, 0, 1, 2, 2, 4, 4, 5, 6, 7, 8, 9, 9, 11, 11, 12, 13, 13, 15, 15, 16, 16, 18, 18, 19, 19, 21, 21, 22, 22, 23, 24,
 	24, 25, 26, 26, 27, 27, 28, 29, 29, 30, 30, 30, 31, 32, 32, 33, 33, 33, 34, 34, 35, 35, 35, 36, 36, 36, 37, 37, 37, 38, 38, 63,
 }
 
-// defaultIntraScalingList is table 7-6, for intra.
+// defaultIntraScalingList is the default scaling list for intra blocks (table 7-6).
 var defaultIntraScalingList = [64]uint8{
 	16, 16, 16, 16, 16, 16, 16, 16, 16, 16, 17, 16, 17, 16, 17, 18, 17, 18, 18, 17, 18, 21, 19, 20, 21, 20, 19, 21, 24, 22, 22, 24,
 	24, 22, 22, 24, 25, 25, 27, 30, 27, 25, 25, 29, 31, 35, 35, 31, 29, 36, 41, 44, 41, 36, 47, 54, 54, 47, 65, 70, 65, 88, 88, 115,
 }
 
-// intraPredAngles is intraPredAngle, by mode.
+// intraPredAngles is the table intraPredAngle, indexed by intra prediction mode.
 var intraPredAngles = [35]int{0, 0, 32, 26, 21, 17, 13, 9, 5, 2, 0, -2, -5, -9, -13, -17, -21, -26, -32, -26, -21, -17, -13, -9, -5, -2, 0, 2, 5, 9, 13, 17, 21, 26, 32}
 
-// chroma422ModeMap are the modes of chroma in 4:2:2 (table 8-3).
+// chroma422ModeMap maps an intra prediction mode to the chroma mode in 4:2:2 pictures (table 8-3).
 var chroma422ModeMap = [35]int{0, 1, 2, 2, 2, 2, 3, 5, 7, 8, 10, 12, 13, 15, 17, 18, 19, 20, 21, 22, 23, 23, 24, 24, 25, 25, 26, 27, 27, 28, 28, 29, 29, 30, 31}
 
-// chromaQPTable are those of 4:2:0 from 30 on (table 8-10).
+// chromaQPTable maps QP values from 30 upwards to the chroma QP in 4:2:0 pictures (table 8-10).
 var chromaQPTable = [14]int{29, 30, 31, 32, 33, 33, 34, 34, 35, 35, 36, 36, 37, 37}
 
 var levelScale = [6]int{40, 45, 51, 57, 64, 72}
 
-// deblockTCTable is tc′ (table 8-12).
+// deblockTCTable is the table of the deblocking threshold tc′ (table 8-12).
 var deblockTCTable = [54]int{18: 1, 1, 1, 1, 1, 1, 1, 1, 1, 2, 2, 2, 2, 3, 3, 3, 3, 4, 4, 4, 5, 5, 6, 6, 7, 8, 9, 10, 11, 13, 14, 16, 18, 20, 22, 24}
 
-// significanceContextMap is sigCtx within a group of 4 by 4 (9.3.4.2.5): by which of the groups to
-// its right and below it are coded, and last for a block that is one group.
+// significanceContextMap gives sigCtx for each position in a sub-block of 4 by 4 (9.3.4.2.5). The
+// first four rows are selected by which of the sub-blocks to the right and below are coded. The
+// last row is for a block that consists of one sub-block.
 var significanceContextMap = [5][16]uint8{
 	{2, 1, 1, 0, 1, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0},
 	{2, 2, 2, 2, 1, 1, 1, 1, 0, 0, 0, 0, 0, 0, 0, 0},
@@ -85,10 +87,11 @@ var significanceContextMap = [5][16]uint8{
 	{0, 1, 4, 5, 2, 3, 4, 5, 6, 6, 8, 8, 7, 7, 8, 8},
 }
 
-// dstMatrix is the transform of luma blocks of 4 by 4 (8.6.4.2).
+// dstMatrix is the discrete sine transform matrix for luma blocks of 4 by 4 (8.6.4.2).
 var dstMatrix = [4][4]int32{{29, 55, 74, 84}, {74, 74, 0, -74}, {84, -29, -74, 55}, {55, -84, 74, -29}}
 
-// dctMatrix is the left half of the transform of 32 samples; the right one mirrors it.
+// dctMatrix is the left half of the 32-point discrete cosine transform matrix. The right half
+// mirrors it.
 var dctMatrix = func() (m [32][16]int32) {
 	quarter := [33]int32{64, 90, 90, 90, 89, 88, 87, 85, 83, 82, 80, 78, 75, 73, 70, 67, 64, 61, 57, 54, 50, 46, 43, 38, 36, 31, 25, 22, 18, 13, 9, 4, 0}
 	for k := range m {
@@ -104,7 +107,7 @@ var dctMatrix = func() (m [32][16]int32) {
 	return m
 }()
 
-// The orders in which coefficients come.
+// The coefficient scan orders.
 const (
 	scanDiagonal = iota
 	scanHorizontal
@@ -113,7 +116,8 @@ const (
 
 type scanPosition struct{ x, y uint8 }
 
-// scanTables are the places of a square in each order, by the logarithm of its side (6.5.3 to 6.5.5).
+// scanTables lists the positions of a square block in each scan order, indexed by the base-2
+// logarithm of the block size (6.5.3 to 6.5.5).
 var scanTables = func() (s [4][3][]scanPosition) {
 	for size := range s {
 		n := uint8(1) << size

@@ -1,6 +1,7 @@
 package hevc
 
-// transformAndAdd adds the coefficients in d.levels to the samples of a block, and clears them (8.6.2, 8.6.4).
+// transformAndAdd applies the inverse transform to the coefficients in d.coeffs, adds the result to
+// the samples of a block, and clears the coefficients (8.6.2, 8.6.4).
 func (d *decoder) transformAndAdd(b transformBlock, skip bool) {
 	p, n := &d.planes[b.plane], 1<<b.log2Size
 	useDST, shift := b.plane == 0 && n == 4, uint(20-p.BitDepth)
@@ -36,7 +37,8 @@ func (d *decoder) transformAndAdd(b transformBlock, skip bool) {
 	}
 }
 
-// inverseTransform1D transforms one line, of whose coefficients, step apart, only count are not zero.
+// inverseTransform1D computes a one-dimensional inverse DCT, or an inverse DST if useDST is set.
+// The input coefficients are step elements apart, and only the first count of them may be non-zero.
 func inverseTransform1D(out, in []int32, step, count int, useDST bool) {
 	if useDST {
 		var a, b, c, d int32
@@ -49,7 +51,7 @@ func inverseTransform1D(out, in []int32, step, count int, useDST bool) {
 	}
 	n := len(out)
 	rowStep := 32 / n
-	var sums [2][16]int32 // of even and of odd coefficients, which mirror with the other sign
+	var sums [2][16]int32 // sums of the even and odd coefficients; the odd sums change sign when mirrored
 	for k := range count {
 		v := in[k*step]
 		if v == 0 {

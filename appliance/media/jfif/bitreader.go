@@ -7,18 +7,19 @@ import (
 	"io"
 )
 
-// bitReader is the bytes of a JPEG, and within a scan its bits. At a marker the bits go on as zeros;
-// where the bytes end, the picture does.
+// bitReader reads the bytes of a JPEG file and, within a scan, its entropy-coded bits. After it
+// reaches a marker, it supplies zero bits. It treats the end of the input as the end-of-image
+// marker.
 type bitReader struct {
 	r            *bufio.Reader
-	marker       byte   // the one that the bits ran into; zero for none yet
-	bitBuffer    uint64 // the next bits, from the top
-	bufferedBits int    // how many
-	paddingBits  int    // how many were made up
-	invalidCode  bool   // a code was in no table
+	marker       byte   // the marker that ended the scan data; zero if none yet
+	bitBuffer    uint64 // buffered bits, most significant first
+	bufferedBits int    // number of buffered bits
+	paddingBits  int    // number of zero bits supplied after the marker
+	invalidCode  bool   // a Huffman code or restart marker was invalid
 }
 
-// nextScanByte returns the next byte of a scan; zero once a marker is reached.
+// nextScanByte returns the next byte of scan data. It returns zero once a marker has been reached.
 func (in *bitReader) nextScanByte() byte {
 	for in.marker == 0 {
 		b, err := in.r.ReadByte()
@@ -39,7 +40,7 @@ func (in *bitReader) nextScanByte() byte {
 	return 0
 }
 
-// nextMarker skips to behind the next marker.
+// nextMarker skips past the next marker and returns it.
 func (in *bitReader) nextMarker() byte {
 	for in.marker == 0 {
 		in.nextScanByte()
@@ -49,6 +50,7 @@ func (in *bitReader) nextMarker() byte {
 	return m
 }
 
+// readSegment reads a length-prefixed marker segment and returns its body.
 func (in *bitReader) readSegment() ([]byte, error) {
 	var length uint16
 	if err := binary.Read(in.r, binary.BigEndian, &length); err != nil || length < 2 {
@@ -61,7 +63,8 @@ func (in *bitReader) readSegment() ([]byte, error) {
 	return b, nil
 }
 
-// isCorrupt reports whether bits were used that the file does not have, or that mean nothing.
+// isCorrupt reports whether the decoder has read past the end of the scan data or has found an
+// invalid code.
 func (in *bitReader) isCorrupt() bool { return in.invalidCode || in.paddingBits > in.bufferedBits }
 
 func (in *bitReader) fillBuffer() {
@@ -70,7 +73,8 @@ func (in *bitReader) fillBuffer() {
 	}
 }
 
-// readBits reads up to 16 bits that are there. After a symbol, they are.
+// readBits consumes n bits, at most 16, which must already be buffered. Enough bits are always
+// buffered after a call to readSymbol.
 func (in *bitReader) readBits(n int) int {
 	v := in.bitBuffer >> 32 >> (uint(32-n) & 63)
 	in.bitBuffer <<= uint(n) & 63
@@ -85,23 +89,25 @@ func (in *bitReader) readBit() bool {
 	return in.readBits(1) == 1
 }
 
-// readSigned reads the value that follows a symbol (F.2.2.1).
+// readSigned reads the n-bit signed value that follows a Huffman symbol (F.2.2.1).
 func (in *bitReader) readSigned(n int) int {
 	v := in.readBits(n)
 	return v + (v-1<<(n&15)>>1)>>31&(1-1<<(n&15))
 }
 
+// lookupBits is the length of the longest Huffman code that is decoded by a single table lookup.
 const lookupBits = 10
 
-// huffmanTable is a table of codes (annex C). Zero has none.
+// huffmanTable is a table of Huffman codes (annex C). The zero value contains no codes.
 type huffmanTable struct {
-	lookup       [1 << lookupBits]uint16 // by the next bits: the length of the code and, below, its symbol
-	codeLimit    [17]int                 // by length: the first code that is longer
-	symbolOffset [17]int                 // and what leads from a code to its symbol
+	lookup       [1 << lookupBits]uint16 // by the next bits: code length<<8 | symbol
+	codeLimit    [17]int                 // by code length: one past the last code
+	symbolOffset [17]int                 // by code length: added to a code to index symbols
 	symbols      []byte
 }
 
-// parse returns how many bytes the table has, zero if they are none.
+// parse reads a table from b and returns its length in bytes. It returns zero if b does not start
+// with a valid table.
 func (h *huffmanTable) parse(b []byte) int {
 	if *h = (huffmanTable{}); len(b) < 16 {
 		return 0
@@ -124,7 +130,7 @@ func (h *huffmanTable) parse(b []byte) int {
 	return 16 + n
 }
 
-// readSymbol reads a code, and returns the two halves of its symbol.
+// readSymbol reads a Huffman code and returns the high and low four bits of its symbol.
 func (in *bitReader) readSymbol(h *huffmanTable) (high, low int) {
 	if in.bufferedBits < 32 {
 		in.fillBuffer()

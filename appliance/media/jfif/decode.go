@@ -5,30 +5,33 @@ import (
 	"math"
 )
 
-// zigzagOrder is where each coefficient stands in its block (figure A.6).
+// zigzagOrder maps the index of a coefficient in zigzag order to its position in the block (figure
+// A.6).
 const zigzagOrder = "\x00\x01\x08\x10\x09\x02\x03\x0a\x11\x18\x20\x19\x12\x0b\x04\x05\x0c\x13\x1a\x21\x28\x30\x29\x22\x1b\x14\x0d\x06\x07\x0e\x15\x1c" +
 	"\x23\x2a\x31\x38\x39\x32\x2b\x24\x1d\x16\x0f\x17\x1e\x25\x2c\x33\x3a\x3b\x34\x2d\x26\x1f\x27\x2e\x35\x3c\x3d\x36\x2f\x37\x3e\x3f"
 
-// component is Y, Cb or Cr.
+// component is one colour component of the image: Y, Cb or Cr.
 type component struct {
 	id, quantTableID     byte
-	hSampling, vSampling int // its blocks in an MCU
+	hSampling, vSampling int // blocks per MCU, horizontally and vertically
 
-	dcTable, acTable *huffmanTable // of this scan
-	prevDC           int           // the first coefficient of the last block
+	dcTable, acTable *huffmanTable // Huffman tables of the current scan
+	prevDC           int           // DC coefficient of the previous block
 
-	coeffs       []int16  // side by side coefficients for each block
-	nonzeroMasks []uint64 // block.set for each, if the picture is progressive
-	rowSamples   []byte   // the samples of a row of blocks
+	coeffs       []int16  // blockSize*blockSize coefficients per block
+	nonzeroMasks []uint64 // block.nonzeroMask of each block, for progressive images
+	rowSamples   []byte   // samples of one row of blocks
 	writeRow     func(row []byte)
 }
 
-// RowSink returns what takes the rows of Y (0), Cb (1) or Cr (2), whose samples are stepX and
-// stepY pixels apart. Rows and their number may go beyond the picture.
+// RowSink returns the function that receives the rows of one plane: Y (0), Cb (1) or Cr (2). The
+// samples of that plane are stepX and stepY pixels apart. Both the length and the number of the
+// rows may exceed the size of the image.
 type RowSink func(plane int, stepX, stepY float64) func(row []byte)
 
-// Decode decodes the picture, once, at no less than scale times its size if that can be done
-// in memory bytes, else smaller.
+// Decode decodes the image and passes its rows to the functions that rows returns. It may be called
+// only once. The output is at least scale times the original size if that fits into memory bytes,
+// and smaller otherwise.
 func (p *Decoder) Decode(scale float64, memory int, rows RowSink) error {
 	s, err := p.parseScanHeader()
 	if err != nil {
@@ -54,7 +57,7 @@ func (p *Decoder) Decode(scale float64, memory int, rows RowSink) error {
 	return nil
 }
 
-// allocBuffers chooses the side of a block, and takes the memory for so many rows of MCUs.
+// allocBuffers chooses the decoded block size and allocates the buffers for mcuRows rows of MCUs.
 func (p *Decoder) allocBuffers(scale float64, memory, mcuRows int, rows RowSink) error {
 	blocks := 0
 	for _, c := range p.components {
@@ -83,7 +86,8 @@ func (p *Decoder) allocBuffers(scale float64, memory, mcuRows int, rows RowSink)
 	return nil
 }
 
-// readAllScans reads the scans that say something at this size.
+// readAllScans reads the remaining scans. It skips those that contribute nothing at the chosen
+// block size.
 func (p *Decoder) readAllScans() error {
 	for n := 0; p.nextScanHeader != nil; n++ {
 		s, err := p.parseScanHeader()
@@ -105,7 +109,8 @@ func (p *Decoder) readAllScans() error {
 	return nil
 }
 
-// emitMCURow hands the samples of a row of MCUs out, and clears its coefficients.
+// emitMCURow converts row y of MCUs to samples, passes the samples to the row functions, and clears
+// the row's coefficients.
 func (p *Decoder) emitMCURow(y int) {
 	t := newInverseDCT(p.blockSize)
 	for _, c := range p.components {
@@ -128,10 +133,11 @@ func (p *Decoder) emitMCURow(y int) {
 	}
 }
 
-// inverseDCT makes side by side samples of as many of the lowest coefficients (A.3.3).
+// inverseDCT is a scaled inverse discrete cosine transform (A.3.3). It computes size*size samples
+// from the size*size lowest-frequency coefficients of a block.
 type inverseDCT struct {
 	size         int
-	cosines      [8][8]float32 // by frequency and place
+	cosines      [8][8]float32 // indexed by frequency, then by position
 	quantFactors [64]float32
 }
 
@@ -146,6 +152,7 @@ func newInverseDCT(size int) *inverseDCT {
 	return t
 }
 
+// transformBlock dequantizes the coefficients of one block and writes the resulting samples to out.
 func (t *inverseDCT) transformBlock(out []byte, stride int, coeffs []int16) {
 	n := t.size
 	if n == 1 {
@@ -174,9 +181,11 @@ func (t *inverseDCT) transformBlock(out []byte, stride int, coeffs []int16) {
 	}
 }
 
+// addScaled adds from, multiplied by factor, to the vector to.
 func addScaled(to, from *[8]float32, factor float32) {
 	to[0], to[1], to[2], to[3] = to[0]+from[0]*factor, to[1]+from[1]*factor, to[2]+from[2]*factor, to[3]+from[3]*factor
 	to[4], to[5], to[6], to[7] = to[4]+from[4]*factor, to[5]+from[5]*factor, to[6]+from[6]*factor, to[7]+from[7]*factor
 }
 
+// clampSample applies the level shift of 128, then rounds and clamps the result to a byte.
 func clampSample(v float32) byte { return byte(min(max(int32(v+128.5), 0), 255)) }

@@ -1,6 +1,8 @@
-// Package jfif decodes a JPEG at an eighth, a quarter, a half or all of its size, row by
-// row (ITU-T T.81, whose sections the comments name). The usual kind takes the memory of a
-// few rows however large it is; a progressive one, that of its coefficients at that size.
+// Package jfif decodes a JPEG image row by row at 1/8, 1/4, 1/2 or full size. It follows ITU-T
+// T.81, and the section numbers in the comments refer to that standard.
+//
+// A baseline image needs memory for only a few rows, however large it is. A progressive image needs
+// memory for all of its coefficients at the decoded size.
 package jfif
 
 import (
@@ -12,21 +14,22 @@ import (
 	"io"
 )
 
-// What is refused.
+// Errors for images that the decoder rejects.
 var (
 	ErrCorrupt  = errors.New("jpeg: broken")
 	ErrTooLarge = errors.New("jpeg: too large")
-	// ErrUnsupported is for what no camera makes: inks, red-green-blue, 12 bits, arithmetic codes.
+	// ErrUnsupported is returned for JPEG variants that cameras do not produce: CMYK, RGB, 12-bit
+	// samples and arithmetic coding.
 	ErrUnsupported = errors.New("jpeg: not supported")
 )
 
-// Markers (table B.1).
+// JPEG markers (table B.1).
 const (
 	markerBaselineFrame    = 0xc0
 	markerProgressiveFrame = 0xc2
 	markerHuffmanTables    = 0xc4
 	markerLastFrameType    = 0xcf
-	markerRestart          = 0xd0 // to 0xd7
+	markerRestart          = 0xd0 // first of the range 0xd0 to 0xd7
 	markerEndOfImage       = 0xd9
 	markerStartOfScan      = 0xda
 	markerQuantTables      = 0xdb
@@ -38,32 +41,33 @@ const (
 
 const (
 	maxPixels = 400_000_000
-	maxScans  = 100 // each is a walk over all blocks, however few bytes it has
+	maxScans  = 100 // each scan visits every block, however short the scan is
 )
 
-// Decoder is a JPEG of which all before its first scan was read.
+// Decoder decodes one JPEG image. [Open] has already read all headers before the first scan.
 type Decoder struct {
 	Width, Height int
-	// Exif is its TIFF structure, and Profile the beginning of its ICC profile; nil for none.
+	// Exif is the TIFF structure that holds the Exif metadata. ICCProfile is the first segment of
+	// the ICC profile. Each is nil if the image has none.
 	Exif, ICCProfile []byte
 
 	in                         bitReader
-	nextScanHeader             []byte // of the scan that comes next; nil after the last
+	nextScanHeader             []byte // nextScanHeader of the next scan; nil after the last scan
 	components                 []component
 	progressive                bool
 	isRGB                      bool
 	maxHSampling, maxVSampling int
-	mcuColumns                 int // of MCUs, the groups of blocks that come together
+	mcuColumns                 int // an MCU (minimum coded unit) is a group of blocks
 	mcuRows                    int
 	restartInterval            int
-	quantTables                [4][64]uint16      // in the order of the zigzag
-	huffmanTables              [2][4]huffmanTable // for the first coefficient and for the others
-	blockSize                  int                // of a block as it is decoded: 1, 2, 4 or 8
-	coeffIndex                 [64]int8           // where each coefficient of the zigzag is kept; -1 for nowhere
-	eobRun                     int                // EOBRUN
+	quantTables                [4][64]uint16      // in zigzag order
+	huffmanTables              [2][4]huffmanTable // DC tables, then AC tables
+	blockSize                  int                // blockSize length of a decoded block: 1, 2, 4 or 8
+	coeffIndex                 [64]int8           // by zigzag index: position in a block; -1 if dropped
+	eobRun                     int                // EOBRUN: remaining blocks of an end-of-band run
 }
 
-// Open reads the headers of a JPEG.
+// Open reads the headers of a JPEG image and returns a decoder for it.
 func Open(r io.Reader) (*Decoder, error) {
 	p := &Decoder{in: bitReader{r: bufio.NewReaderSize(r, 64<<10)}}
 	if head, _ := p.in.r.Peek(2); string(head) != "\xff\xd8" {
@@ -81,14 +85,15 @@ func Open(r io.Reader) (*Decoder, error) {
 	return p, nil
 }
 
-// readToNextScan reads segments up to the header of the next scan, or to the end.
+// readToNextScan reads segments up to and including the header of the next scan, or up to the end
+// of the image.
 func (p *Decoder) readToNextScan() error {
 	for p.nextScanHeader = nil; p.nextScanHeader == nil; {
 		marker := p.in.nextMarker()
 		if marker == markerEndOfImage {
 			return nil
 		}
-		if marker == 1 || markerRestart <= marker && marker < markerEndOfImage { // they have no body
+		if marker == 1 || markerRestart <= marker && marker < markerEndOfImage { // these markers have no body
 			continue
 		}
 		body, err := p.in.readSegment()
@@ -124,7 +129,7 @@ func (p *Decoder) parseSegment(marker byte, b []byte) error {
 	return nil
 }
 
-// parseFrame is B.2.2.
+// parseFrame parses the frame header (B.2.2).
 func (p *Decoder) parseFrame(marker byte, b []byte) error {
 	if p.components != nil || len(b) < 9 || len(b) != 6+3*int(b[5]) {
 		return fmt.Errorf("%w: header of the frame", ErrCorrupt)
@@ -141,7 +146,7 @@ func (p *Decoder) parseFrame(marker byte, b []byte) error {
 		if c.hSampling < 1 || c.hSampling > 4 || c.vSampling < 1 || c.vSampling > 4 || c.quantTableID > 3 {
 			return fmt.Errorf("%w: a component", ErrCorrupt)
 		}
-		if b[5] == 1 { // alone it comes block by block, whatever it says (A.2.2)
+		if b[5] == 1 { // a single component is never interleaved (A.2.2)
 			c.hSampling, c.vSampling = 1, 1
 		}
 		p.components, p.maxHSampling, p.maxVSampling = append(p.components, c), max(p.maxHSampling, c.hSampling), max(p.maxVSampling, c.vSampling)
@@ -151,7 +156,7 @@ func (p *Decoder) parseFrame(marker byte, b []byte) error {
 	return nil
 }
 
-// parseQuantTables is B.2.4.1.
+// parseQuantTables parses a segment of quantization tables (B.2.4.1).
 func (p *Decoder) parseQuantTables(b []byte) error {
 	for len(b) > 0 {
 		wide, id := int(b[0]>>4), b[0]&15
@@ -166,7 +171,7 @@ func (p *Decoder) parseQuantTables(b []byte) error {
 	return nil
 }
 
-// parseHuffmanTables is B.2.4.2.
+// parseHuffmanTables parses a segment of Huffman tables (B.2.4.2).
 func (p *Decoder) parseHuffmanTables(b []byte) error {
 	for len(b) > 0 {
 		n := 0

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// loadSamples are the files that ../hevc/testdata/make.sh made, by name.
+// loadSamples returns the test images that ../hevc/testdata/make.sh generated, by file name.
 func loadSamples(t testing.TB) map[string][]byte {
 	t.Helper()
 	paths, _ := filepath.Glob("testdata/*.jpg")
@@ -29,7 +29,8 @@ func loadSamples(t testing.TB) map[string][]byte {
 	return all
 }
 
-// decodePlanes returns the rows of each plane, and how far apart the samples of Y are.
+// decodePlanes decodes b and returns the rows of each plane and the distance in pixels between two
+// Y samples.
 func decodePlanes(b []byte, scale float64, memory int) (planes [3][][]byte, step int, err error) {
 	p, err := Open(bytes.NewReader(b))
 	if err != nil {
@@ -44,7 +45,8 @@ func decodePlanes(b []byte, scale float64, memory int) (planes [3][][]byte, step
 	return planes, step, err
 }
 
-// meanAbsError is how far rows are, on average, from the means of step by step samples in 5 by 3 blocks of a plane.
+// meanAbsError returns the mean absolute difference between rows and a reference plane that is
+// downscaled by averaging step*step samples. It compares an area of 5x3 blocks.
 func meanAbsError(rows [][]byte, step int, pix []byte, stride int) (sum float64) {
 	for y := range 24 / step {
 		for x := range 40 / step {
@@ -72,7 +74,7 @@ func TestDecode_MatchesStandardLibraryAtEveryScale(t *testing.T) {
 		case *image.YCbCr:
 			want, strides = [][]byte{img.Y, img.Cb, img.Cr}, []int{img.YStride, img.CStride, img.CStride}
 		}
-		for step, limit := range map[int]float64{1: 0.1, 2: 4, 4: 4, 8: 0.6} { // in between, fine lines are cut off more cleanly than by a mean
+		for step, limit := range map[int]float64{1: 0.1, 2: 4, 4: 4, 8: 0.6} { // at 2 and 4, the DCT filters fine lines more sharply than averaging does
 			got, gotStep, err := decodePlanes(b, 1/float64(step), 1<<20)
 			if err != nil || gotStep != step {
 				t.Fatalf("%s by %d: by %d, %v", name, step, gotStep, err)
@@ -87,7 +89,7 @@ func TestDecode_MatchesStandardLibraryAtEveryScale(t *testing.T) {
 }
 
 func TestDecode_MemoryLimitShrinksProgressiveImage(t *testing.T) {
-	b := loadSamples(t)["progressive.jpg"] // of 144 blocks
+	b := loadSamples(t)["progressive.jpg"] // the image has 144 blocks
 	for memory, want := range map[int]int{144 * 136: 1, 144*136 - 1: 2, 144 * 16: 4, 144 * 2: 8} {
 		if _, got, err := decodePlanes(b, 1, memory); got != want || err != nil {
 			t.Errorf("in %d bytes: by %d, want %d; %v", memory, got, want, err)
@@ -114,6 +116,6 @@ func FuzzDecode(f *testing.F) {
 		f.Add(b, uint8(len(b)))
 	}
 	f.Fuzz(func(t *testing.T, b []byte, scale uint8) {
-		decodePlanes(b, float64(scale)/255, 1<<16) // must return
+		decodePlanes(b, float64(scale)/255, 1<<16) // must not hang or panic
 	})
 }

@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// scanHeader is the header of one pass over the picture (B.2.3).
+// scanHeader is the header of a scan, which is one pass over the image (B.2.3).
 type scanHeader struct {
 	components                 []*component
-	spectralStart, spectralEnd int // the coefficients, in the zigzag
+	spectralStart, spectralEnd int // inclusive range of coefficients, in zigzag order
 	bitShift                   int
 	isRefinement               bool
 }
@@ -36,7 +36,7 @@ func (p *Decoder) parseScanHeader() (s scanHeader, err error) {
 	return s, nil
 }
 
-// readScan reads a scan (A.2); done is called after each row of its MCUs.
+// readScan reads the data of one scan (A.2). It calls rowDone after each row of MCUs.
 func (p *Decoder) readScan(s scanHeader, rowDone func()) error {
 	columns, rows := p.mcuColumns, p.mcuRows
 	if c := s.components[0]; len(s.components) == 1 {
@@ -58,6 +58,8 @@ func (p *Decoder) readScan(s scanHeader, rowDone func()) error {
 	return nil
 }
 
+// handleRestartMarker consumes a restart marker and resets the DC predictors and the end-of-band
+// run.
 func (p *Decoder) handleRestartMarker(s *scanHeader) {
 	p.in.invalidCode = p.in.isCorrupt() || p.in.nextMarker()&^7 != markerRestart
 	p.eobRun = 0
@@ -82,7 +84,7 @@ func (p *Decoder) readMCU(s *scanHeader, x, y int) {
 
 func (p *Decoder) readBlock(s *scanHeader, c *component, x, y int) {
 	n := y*p.mcuColumns*c.hSampling + x
-	if len(c.coeffs) == c.vSampling*p.mcuColumns*c.hSampling*p.blockSize*p.blockSize { // only one row of MCUs is kept
+	if len(c.coeffs) == c.vSampling*p.mcuColumns*c.hSampling*p.blockSize*p.blockSize { // only one row of MCUs is buffered
 		n = y%c.vSampling*p.mcuColumns*c.hSampling + x
 	}
 	b := coeffBlock{coeffs: c.coeffs[n*p.blockSize*p.blockSize:][:p.blockSize*p.blockSize]}
@@ -105,13 +107,14 @@ func (p *Decoder) readBlock(s *scanHeader, c *component, x, y int) {
 	}
 }
 
-// coeffBlock is the coefficients that are kept of 8 by 8 samples, and a bit for each of all that is not zero.
+// coeffBlock holds the retained coefficients of an 8x8 block. The mask has a bit for each of the 64
+// coefficients, retained or not, which is set if the coefficient is nonzero.
 type coeffBlock struct {
 	coeffs      []int16
 	nonzeroMask uint64
 }
 
-// readDC is F.2.2.1 and G.1.2.1.
+// readDC reads or refines the DC coefficient of a block (F.2.2.1 and G.1.2.1).
 func (p *Decoder) readDC(s *scanHeader, c *component, coeffs []int16) {
 	if !s.isRefinement {
 		_, size := p.in.readSymbol(c.dcTable)
@@ -122,7 +125,7 @@ func (p *Decoder) readDC(s *scanHeader, c *component, coeffs []int16) {
 	}
 }
 
-// readAC is F.2.2.2 and G.1.2.2.
+// readAC reads the AC coefficients of a block (F.2.2.2 and G.1.2.2).
 func (p *Decoder) readAC(s *scanHeader, h *huffmanTable, b *coeffBlock) {
 	if p.eobRun > 0 {
 		p.eobRun--
@@ -147,7 +150,7 @@ func (p *Decoder) setCoefficient(b *coeffBlock, k, v int) {
 	}
 }
 
-// refineAC is G.1.2.3.
+// refineAC reads one more bit of precision for the AC coefficients of a block (G.1.2.3).
 func (p *Decoder) refineAC(s *scanHeader, h *huffmanTable, b *coeffBlock) {
 	k := s.spectralStart
 	for ; p.eobRun == 0 && k <= s.spectralEnd; k++ {
@@ -169,7 +172,9 @@ func (p *Decoder) refineAC(s *scanHeader, h *huffmanTable, b *coeffBlock) {
 	}
 }
 
-// skipZerosAndRefine goes from k over so many zeros, to the next. Each other coefficient on the way gets one more bit.
+// skipZerosAndRefine advances from index k past the given number of zero coefficients and returns
+// the index of the next zero coefficient. It reads one refinement bit for each nonzero coefficient
+// that it passes.
 func (p *Decoder) skipZerosAndRefine(s *scanHeader, b *coeffBlock, k, zeros int) int {
 	for ; k <= s.spectralEnd; k++ {
 		if b.nonzeroMask>>(k&63)&1 == 0 {

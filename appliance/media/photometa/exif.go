@@ -6,13 +6,13 @@ import (
 	"time"
 )
 
-// Tags of TIFF 6.0 and Exif 2.32.
+// Tags defined by TIFF 6.0 and Exif 2.32.
 const (
 	tagWidth             = 0x0100
 	tagHeight            = 0x0101
 	tagOrientation       = 0x0112
 	tagDateTimeModified  = 0x0132
-	tagSubIFDs           = 0x014a // more directories: a raw file has its large picture in one
+	tagSubIFDs           = 0x014a // a raw file stores its full-size image in a sub-IFD
 	tagThumbnailOffset   = 0x0201
 	tagThumbnailLength   = 0x0202
 	tagExifIFD           = 0x8769
@@ -23,15 +23,16 @@ const (
 	maxTagsPerIFD = 1024
 )
 
-// tiffIFD is a list of tags.
+// tiffIFD is a TIFF image file directory (IFD), which is a list of tags.
 type tiffIFD struct {
 	tiffData      fileSection
 	byteOrder     binary.ByteOrder
-	entries       []byte // 12 bytes each
+	entries       []byte // 12 bytes per entry
 	nextIFDOffset int64
 }
 
-// firstIFD returns the one with which a TIFF begins, an empty one if it is none.
+// firstIFD returns the first IFD of a TIFF structure. The IFD is empty if p is too short to hold
+// one.
 func firstIFD(p fileSection) tiffIFD {
 	head := p.readBytes(0, 8)
 	if head == nil {
@@ -44,7 +45,7 @@ func firstIFD(p fileSection) tiffIFD {
 	return d.ifdAt(int64(d.byteOrder.Uint32(head[4:])))
 }
 
-// ifdAt returns another directory of the same TIFF.
+// ifdAt returns the IFD at the given offset in the same TIFF structure.
 func (d tiffIFD) ifdAt(at int64) tiffIFD {
 	o := tiffIFD{tiffData: d.tiffData, byteOrder: d.byteOrder}
 	if at < 8 {
@@ -62,7 +63,8 @@ func (d tiffIFD) ifdAt(at int64) tiffIFD {
 	return o
 }
 
-// lookupTag returns the number that a tag has, or where its values are, and how many; zeros for none.
+// lookupTag returns the value of a tag, or the offset of its values, and the number of values. Both
+// results are zero if the tag is absent.
 func (d tiffIFD) lookupTag(tag uint16) (value, count int64) {
 	for e := d.entries; len(e) >= 12; e = e[12:] {
 		if d.byteOrder.Uint16(e) != tag {
@@ -89,7 +91,8 @@ func (d tiffIFD) dateTag(tag uint16) time.Time {
 	return parseDateTime(string(d.tiffData.readBytes(at, 19)))
 }
 
-// parseDateTime reads a date and time of 19 letters, whatever stands between its numbers.
+// parseDateTime parses a date and time of 19 characters and ignores the separators between the
+// numbers. It returns the zero time if the text is invalid or the date is implausible.
 func parseDateTime(text string) time.Time {
 	if len(text) < 19 {
 		return time.Time{}
@@ -101,7 +104,8 @@ func parseDateTime(text string) time.Time {
 	return time.Time{}
 }
 
-// parseExif takes date, turn and small picture, and returns the first directory.
+// parseExif reads the date, the orientation and the thumbnail location from Exif data. It returns
+// the first IFD.
 func (f *Metadata) parseExif(p fileSection) tiffIFD {
 	if string(p.readBytes(0, 6)) == "Exif\x00\x00" {
 		p = p.sliceFrom(6)
@@ -123,7 +127,7 @@ func (f *Metadata) parseExif(p fileSection) tiffIFD {
 	return main
 }
 
-// parseTIFF takes the size of the largest picture in the file.
+// parseTIFF parses a TIFF file and records the size of the largest image in it.
 func (f *Metadata) parseTIFF(p fileSection) {
 	main := f.parseExif(p)
 	all := []tiffIFD{main}

@@ -7,18 +7,19 @@ import (
 	"time"
 )
 
-// MediaKind tells photos from films.
+// MediaKind distinguishes photos from videos and other files.
 type MediaKind uint8
 
-// The kinds.
+// The media kinds.
 const (
 	NotMedia   MediaKind = iota
-	StillPhoto           // a photo that is ready to be looked at
-	RawPhoto             // a photo as the sensor saw it
+	StillPhoto           // a photo in a directly viewable format
+	RawPhoto             // a photo stored as raw sensor data
 	Video
 )
 
-// KindOf goes by the ending of a name. Hidden files are None: a Mac leaves "._IMG_1.JPG" beside a photo.
+// KindOf classifies a file by its extension. Hidden files are NotMedia, because macOS leaves files
+// such as "._IMG_1.JPG" next to photos.
 func KindOf(name string) MediaKind {
 	if strings.HasPrefix(path.Base(name), ".") {
 		return NotMedia
@@ -34,11 +35,12 @@ func KindOf(name string) MediaKind {
 	return NotMedia
 }
 
-// IsPhotoOrVideo reports whether a file of that name is a photo or a film.
+// IsPhotoOrVideo reports whether the file name is that of a photo or a video.
 func IsPhotoOrVideo(name string) bool { return KindOf(name) != NotMedia }
 
-// DateFromName returns the date in a name, the year first: "IMG_20240713_153012.jpg",
-// "2024-07-13 15.30.12.jpg". A day alone, "IMG-20240713-WA0004.jpg", is its noon.
+// DateFromName returns the date in a file name, such as "IMG_20240713_153012.jpg" or "2024-07-13
+// 15.30.12.jpg". The year must come first. A date without a time, as in "IMG-20240713-WA0004.jpg",
+// is taken to mean noon.
 func DateFromName(name string) (time.Time, bool) {
 	name = path.Base(name)
 	for i := range len(name) {
@@ -52,7 +54,7 @@ func DateFromName(name string) (time.Time, bool) {
 	return parseUnixMilliName(strings.TrimSuffix(name, path.Ext(name)))
 }
 
-// parseLeadingDate reads the date with which a text begins.
+// parseLeadingDate parses the date, and the time of day if there is one, at the start of s.
 func parseLeadingDate(s nameScanner) (time.Time, bool) {
 	year := s.readNumber(4)
 	separator := s.skipChars("-_. ", 1)
@@ -72,7 +74,8 @@ func parseLeadingDate(s nameScanner) (time.Time, bool) {
 	return noon, more == 0
 }
 
-// parseUnixMilliName reads names that count the milliseconds since 1970, as some messengers make them.
+// parseUnixMilliName parses a file name that consists of Unix milliseconds. Some messaging apps
+// create such names.
 func parseUnixMilliName(stem string) (time.Time, bool) {
 	for _, prefix := range []string{"FB_IMG_", "mmexport", "wx_camera_", "IMG_", ""} {
 		digits, ok := strings.CutPrefix(stem, prefix)
@@ -83,12 +86,12 @@ func parseUnixMilliName(stem string) (time.Time, bool) {
 	return time.Time{}, false
 }
 
-// nameScanner is what is left of a name.
+// nameScanner is the unparsed remainder of a file name.
 type nameScanner string
 
 func isDigit(b byte) bool { return '0' <= b && b <= '9' }
 
-// countDigits counts those with which it begins.
+// countDigits returns the number of digits at the start of s.
 func (s nameScanner) countDigits() (n int) {
 	for n < len(s) && isDigit(s[n]) {
 		n++
@@ -96,7 +99,7 @@ func (s nameScanner) countDigits() (n int) {
 	return n
 }
 
-// readNumber takes n digits; -1 when there are fewer.
+// readNumber consumes n digits and returns their value. It returns -1 if there are fewer digits.
 func (s *nameScanner) readNumber(n int) (v int) {
 	if n == 0 || s.countDigits() < n {
 		return -1
@@ -108,7 +111,7 @@ func (s *nameScanner) readNumber(n int) (v int) {
 	return v
 }
 
-// skipChars takes up to most of some letters, and returns them.
+// skipChars consumes up to limit leading characters that occur in chars, and returns them.
 func (s *nameScanner) skipChars(chars string, limit int) nameScanner {
 	n := min(limit, len(*s)-len(strings.TrimLeft(string(*s), chars)))
 	skipped := (*s)[:n]
@@ -116,7 +119,8 @@ func (s *nameScanner) skipChars(chars string, limit int) nameScanner {
 	return skipped
 }
 
-// parseTimeOfDay reads what follows a date: "_153012", " at 3.30.12 PM", " um 15.30.12", "-15h30m12s".
+// parseTimeOfDay parses the time that follows a date, such as "_153012", " at 3.30.12 PM", " um
+// 15.30.12" or "-15h30m12s".
 func (s nameScanner) parseTimeOfDay() (time.Duration, bool) {
 	s.skipChars("-_., Tatum", 4)
 	hour := s.readNumber(min(2, s.countDigits()))
@@ -124,7 +128,7 @@ func (s nameScanner) parseTimeOfDay() (time.Duration, bool) {
 	minute := s.readNumber(2)
 	s.skipChars("-_.: m", 1)
 	second := s.readNumber(2)
-	if s.countDigits() > 3 { // more than milliseconds: it is a number
+	if s.countDigits() > 3 { // too many digits for milliseconds, so this is not a time
 		return 0, false
 	}
 	suffix := strings.ToUpper(strings.TrimLeft(string(s), " _-\u202f"))

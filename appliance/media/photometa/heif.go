@@ -1,7 +1,8 @@
 package photometa
 
-// parseHEIF takes the size of the main picture, and Exif from wherever it lies (ISO/IEC 23008-12).
-// The turn of Exif does not count here: the picture has one of its own.
+// parseHEIF reads the size of the primary image and the Exif data, which may be anywhere in the
+// file (ISO/IEC 23008-12). The Exif orientation does not affect the size, because a HEIF image has
+// its own rotation property.
 func (f *Metadata) parseHEIF(file, meta fileSection) {
 	if id, ok := exifItemID(meta.findBox("iinf")); ok {
 		item := locateItem(file, meta, id)
@@ -30,7 +31,7 @@ func (f *Metadata) parseHEIF(file, meta fileSection) {
 	}
 }
 
-// exifItemID returns the number of the item that has Exif.
+// exifItemID returns the ID of the item that holds the Exif data.
 func exifItemID(iinf fileSection) (id uint64, ok bool) {
 	head := byteCursor(iinf.readBytes(0, 1))
 	for _, infe := range iinf.sliceFrom(6 + 2*int64(min(head.readUint(1), 1))).isoBoxes() {
@@ -70,7 +71,7 @@ func locateItem(file, meta fileSection, id uint64) fileSection {
 	return file.subsection(0, 0)
 }
 
-// itemPropertyIndexes returns the numbers of an item's properties, which count from 1.
+// itemPropertyIndexes returns the set of indexes of an item's properties. The indexes start at 1.
 func itemPropertyIndexes(c byteCursor, id uint64) map[uint64]bool {
 	head, indexes := c.readUint(4), map[uint64]bool{}
 	wide, mask := head&1 == 1, uint64(0x7f)

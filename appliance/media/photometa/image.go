@@ -1,6 +1,6 @@
 package photometa
 
-// parseJPEG goes through the segments before the picture (ITU T.81, B.1).
+// parseJPEG parses the JPEG segments that precede the image data (ITU T.81, B.1).
 func (f *Metadata) parseJPEG(p fileSection) {
 	defer f.applyOrientation()
 	for at, haveExif := int64(2), false; ; {
@@ -10,7 +10,7 @@ func (f *Metadata) parseJPEG(p fileSection) {
 		}
 		marker, n := head[1], int64(bigEndian.Uint16(head[2:]))
 		switch {
-		case marker == 0xff: // filling
+		case marker == 0xff: // a fill byte
 			n = -1
 		case marker == 0xe1 && string(head[4:]) == "Exif\x00\x00" && !haveExif:
 			f.parseExif(p.subsection(at+4, n-2))
@@ -23,7 +23,7 @@ func (f *Metadata) parseJPEG(p fileSection) {
 	}
 }
 
-// parsePNG goes through the chunks up to the pixels (PNG, third edition, 5.3).
+// parsePNG parses the PNG chunks that precede the image data (PNG, third edition, 5.3).
 func (f *Metadata) parsePNG(p fileSection) {
 	defer f.applyOrientation()
 	for at := int64(8); ; {
@@ -44,7 +44,7 @@ func (f *Metadata) parsePNG(p fileSection) {
 	}
 }
 
-// parseWebP goes through the chunks (RFC 9649, 2).
+// parseWebP parses the chunks of a WebP file (RFC 9649, 2).
 func (f *Metadata) parseWebP(p fileSection) {
 	defer f.applyOrientation()
 	for at := int64(12); ; {

@@ -2,7 +2,8 @@ package photometa
 
 import "iter"
 
-// isoBoxes goes through the boxes of a part: their names and what is in them (ISO/IEC 14496-12, 4.2).
+// isoBoxes iterates over the ISO base media file format (ISO-BMFF) boxes in p. It yields the type
+// and the body of each box (ISO/IEC 14496-12, 4.2).
 func (p fileSection) isoBoxes() iter.Seq2[string, fileSection] {
 	return func(yield func(string, fileSection) bool) {
 		for at := int64(0); ; {
@@ -25,7 +26,8 @@ func (p fileSection) isoBoxes() iter.Seq2[string, fileSection] {
 	}
 }
 
-// findBox returns the first box of a name, an empty part when there is none.
+// findBox returns the body of the first ISO-BMFF box of the given type, or an empty section if
+// there is none.
 func (p fileSection) findBox(name string) fileSection {
 	for n, body := range p.isoBoxes() {
 		if n == name {
@@ -35,7 +37,8 @@ func (p fileSection) findBox(name string) fileSection {
 	return p.subsection(0, 0)
 }
 
-// parseISOBMFF reads a HEIC or AVIF, which has a meta box at its top, or a film.
+// parseISOBMFF parses an ISO-BMFF file. The file is either a HEIC or AVIF image, which has a
+// top-level meta box, or a video.
 func (f *Metadata) parseISOBMFF(p fileSection) {
 	for name, body := range p.isoBoxes() {
 		switch name {

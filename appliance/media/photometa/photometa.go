@@ -1,8 +1,9 @@
-// Package photometa tells when a photo or film was taken and how large it is: from a few
-// of its bytes, else from its name. It decodes no picture.
+// Package photometa extracts the capture time and the dimensions of a photo or video. It reads only
+// a few bytes of the file, and falls back to the date in the file name. It does not decode the
+// image.
 //
-// A time here is the clock on the wall where the camera was, written as if that were
-// UTC: no zone moves a photo to another day.
+// Times in this package are the local wall-clock time of the camera, represented as if it were UTC.
+// A time zone conversion therefore never moves a photo to another day.
 package photometa
 
 import (
@@ -11,16 +12,17 @@ import (
 	"time"
 )
 
-// TakenAtProp is the property of a file that has a date which a person or an import said.
-// It counts more than the bytes and the name. Format writes its value.
+// TakenAtProp is the name of the file property that holds a capture time set by a user or an
+// import. The property takes precedence over the file's content and name. [FormatTakenAt] encodes
+// its value.
 const TakenAtProp = "redhen:taken"
 
 const takenAtLayout = "2006-01-02T15:04:05"
 
-// FormatTakenAt returns the value of Prop for the clock that t shows in its own zone.
+// FormatTakenAt encodes the wall-clock time of t, in t's own zone, as a value of [TakenAtProp].
 func FormatTakenAt(t time.Time) []byte { return []byte(t.Format(takenAtLayout)) }
 
-// ParseTakenAt reads what Format wrote.
+// ParseTakenAt decodes a value that [FormatTakenAt] encoded.
 func ParseTakenAt(value []byte) (time.Time, bool) {
 	if len(value) == 0 {
 		return time.Time{}, false
@@ -29,33 +31,36 @@ func ParseTakenAt(value []byte) (time.Time, bool) {
 	return t, err == nil
 }
 
-// WallClockAsUTC returns the clock that t shows in its own zone, as UTC.
+// WallClockAsUTC returns the UTC time whose fields equal the wall-clock time of t in t's own zone.
 func WallClockAsUTC(t time.Time) time.Time {
 	_, zoneOffset := t.Zone()
 	return t.UTC().Add(time.Duration(zoneOffset) * time.Second)
 }
 
-// Metadata are what a file tells of itself. What it does not tell is zero.
+// Metadata describes a photo or video. Fields for which the file has no information are zero.
 type Metadata struct {
-	// TakenAt is the clock on the wall there, as UTC fields.
+	// TakenAt is the local wall-clock time of the capture, represented as UTC.
 	TakenAt time.Time
-	// IsUTC says that When is true UTC instead: most films do not tell their zone.
+	// IsUTC reports that TakenAt is true UTC rather than local time. Most videos do not record
+	// their time zone.
 	IsUTC bool
-	// Width and Height are in pixels, of the picture when it stands upright.
+	// Width and Height are the size of the upright image in pixels.
 	Width, Height int
-	// Duration is how long a film plays.
+	// Duration is the playing time of a video.
 	Duration time.Duration
-	// Orientation is the orientation of Exif, 1 to 8, which a Small picture needs to stand upright.
+	// Orientation is the Exif orientation, from 1 to 8. It is needed to display the thumbnail
+	// upright.
 	Orientation int
-	// Thumbnail is where a small JPEG of the picture lies in the file.
+	// Thumbnail is the location of the embedded JPEG thumbnail in the file.
 	Thumbnail ByteRange
 }
 
-// ByteRange is a part of a file, in bytes.
+// ByteRange is a range of bytes in a file.
 type ByteRange struct{ Offset, Size int64 }
 
-// ReadMetadata returns the facts of a file: JPEG, HEIC, AVIF, PNG, WebP, GIF, TIFF and the raw files
-// that are one, MP4 and QuickTime. Where the bytes have no date, or cannot be read, the name's counts.
+// ReadMetadata returns the metadata of a file. It supports JPEG, HEIC, AVIF, PNG, WebP, GIF, TIFF,
+// TIFF-based raw formats, MP4 and QuickTime. If the content has no date or cannot be read, the date
+// in the file name is used.
 func ReadMetadata(name string, r io.ReaderAt, size int64) Metadata {
 	var f Metadata
 	readsLeft := maxReadsPerFile
@@ -82,11 +87,13 @@ func ReadMetadata(name string, r io.ReaderAt, size int64) Metadata {
 	return f.WithNameDate(nameDate)
 }
 
-// WithNameDate returns the facts with the date of a name, which may be zero, where that is the better one:
-// where they have none, or do not know their zone while the name shows the same moment in one.
+// WithNameDate returns f with the date from the file name, if that date is better. The date may be
+// zero. It is better if f has no date, or if f has only a UTC time and the name shows the same
+// moment in some time zone.
 func (f Metadata) WithNameDate(nameDate time.Time) Metadata {
 	diff := nameDate.Sub(f.TakenAt).Abs()
-	// Zones are quarters of an hour apart. Phones name a film when it begins, and date it when it ends.
+	// Time zone offsets are multiples of 15 minutes. Phones name a video when the recording starts,
+	// but record the time at which it ends.
 	const quarter, slack = 15 * time.Minute, time.Minute
 	inZone := diff <= 14*time.Hour+f.Duration+slack && (diff-diff.Round(quarter)).Abs() <= f.Duration+slack
 	if !nameDate.IsZero() && (f.TakenAt.IsZero() || f.IsUTC && inZone) {
@@ -97,14 +104,16 @@ func (f Metadata) WithNameDate(nameDate time.Time) Metadata {
 
 const maxDimension = 1 << 20
 
-// applyOrientation makes the size that of the upright picture.
+// applyOrientation swaps the width and height if the orientation requires it, so that they describe
+// the upright image.
 func (f *Metadata) applyOrientation() {
 	if f.Orientation >= 5 {
 		f.Width, f.Height = f.Height, f.Width
 	}
 }
 
-// isPlausibleDate leaves out what cameras write whose clock was never set.
+// isPlausibleDate reports whether t can be a real capture time. It rejects the dates that cameras
+// write when their clock was never set.
 func isPlausibleDate(t time.Time) bool {
 	unset := t.Year() == 1904 || t.Year() == 1970 && t.YearDay() == 1
 	return t.Year() >= 1826 && t.Year() < 2100 && !unset

@@ -17,7 +17,8 @@ type sampleFile struct {
 	want    photometa.Metadata
 }
 
-// buildHEIC has a thumbnail as item 1, its picture as 2, and Exif as 3, behind a megabyte of pixels.
+// buildHEIC builds a HEIC file with a thumbnail as item 1, the primary image as item 2 and Exif as
+// item 3. The Exif data follows pixels bytes of image data.
 func buildHEIC(exif []byte, pixels int) []byte {
 	box, be := phototest.ISOBox, binary.BigEndian
 	item := slices.Concat([]byte("\x00\x00\x00\x06Exif\x00\x00"), exif)
@@ -69,7 +70,7 @@ func buildSamples(pixels int) []sampleFile {
 	}
 }
 
-// countingReader counts the bytes that are read.
+// countingReader counts the bytes that are read from it.
 type countingReader struct {
 	*bytes.Reader
 	bytesRead int

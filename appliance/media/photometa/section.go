@@ -10,20 +10,20 @@ var (
 	littleEndian = binary.LittleEndian
 )
 
-// What one file may cost.
+// Limits on the number and the size of the reads from one file.
 const (
 	maxReadsPerFile = 2048
 	maxReadSize     = 256 << 10
 )
 
-// fileSection is a range of a file. What lies outside it reads as nothing.
+// fileSection is a byte range of a file. Reads outside the range return nothing.
 type fileSection struct {
 	r            io.ReaderAt
 	offset, size int64
-	readsLeft    *int // that are left for the whole file
+	readsLeft    *int // shared by all sections of the file
 }
 
-// readBytes returns n bytes, nil unless all are there.
+// readBytes returns the n bytes at offset at, or nil if they cannot all be read.
 func (p fileSection) readBytes(at, n int64) []byte {
 	if at < 0 || n <= 0 || n > maxReadSize || at > p.size-n || *p.readsLeft <= 0 {
 		return nil
@@ -37,10 +37,10 @@ func (p fileSection) readBytes(at, n int64) []byte {
 	return b
 }
 
-// readAll returns the bytes of a small part.
+// readAll returns the content of the section, or nil if it is longer than maxReadSize.
 func (p fileSection) readAll() []byte { return p.readBytes(0, p.size) }
 
-// subsection returns a range of p, as far as it is there.
+// subsection returns the n bytes at offset at as a section, truncated at the end of p.
 func (p fileSection) subsection(at, n int64) fileSection {
 	if at < 0 || at > p.size || n < 0 {
 		at, n = 0, 0
@@ -48,13 +48,13 @@ func (p fileSection) subsection(at, n int64) fileSection {
 	return fileSection{p.r, p.offset + at, min(n, p.size-at), p.readsLeft}
 }
 
-// sliceFrom returns the rest of p.
+// sliceFrom returns the section from offset at to the end of p.
 func (p fileSection) sliceFrom(at int64) fileSection { return p.subsection(at, p.size) }
 
-// byteCursor reads numbers from bytes. Behind their end all are zero.
+// byteCursor reads integers from a byte slice. Reads past the end return zero.
 type byteCursor []byte
 
-// readUint reads a number of n bytes, the highest first.
+// readUint consumes a big-endian integer of n bytes.
 func (c *byteCursor) readUint(n int) (v uint64) {
 	if len(*c) < n {
 		*c = nil
@@ -67,7 +67,7 @@ func (c *byteCursor) readUint(n int) (v uint64) {
 	return v
 }
 
-// readShortOrLong reads a number that has twice the bytes where long is true.
+// readShortOrLong consumes an integer of n bytes, or of 2*n bytes if long is true.
 func (c *byteCursor) readShortOrLong(n int, long bool) uint64 {
 	if long {
 		n *= 2

@@ -3,12 +3,12 @@ package photometa
 import "time"
 
 const (
-	mp4EpochOffset       = 2082844800 // seconds up to 1970
+	mp4EpochOffset       = 2082844800 // seconds from 1904 to 1970
 	appleCreationDateKey = "com.apple.quicktime.creationdate"
 	maxVideoDuration     = 1000 * time.Hour
 )
 
-// parseVideo reads a moov box.
+// parseVideo reads the metadata of a video from its moov box.
 func (f *Metadata) parseVideo(moov fileSection) {
 	var local time.Time
 	for name, body := range moov.isoBoxes() {
@@ -30,7 +30,8 @@ func (f *Metadata) parseVideo(moov fileSection) {
 	}
 }
 
-// parseMovieHeader takes date and length (ISO/IEC 14496-12, 8.2.2).
+// parseMovieHeader reads the creation time and the duration from an mvhd box (ISO/IEC 14496-12,
+// 8.2.2).
 func (f *Metadata) parseMovieHeader(c byteCursor) {
 	long := c.readUint(4)>>24 == 1
 	created := c.readShortOrLong(4, long)
@@ -44,7 +45,8 @@ func (f *Metadata) parseMovieHeader(c byteCursor) {
 	}
 }
 
-// parseTrackHeader takes the size of the first track that has one. The header ends with a matrix, and the size.
+// parseTrackHeader reads the video size from a tkhd box, unless an earlier track has supplied a
+// size. The box ends with the transformation matrix, followed by the width and height.
 func (f *Metadata) parseTrackHeader(b []byte) {
 	if len(b) < 84 || f.Width != 0 {
 		return
@@ -56,10 +58,11 @@ func (f *Metadata) parseTrackHeader(b []byte) {
 	}
 }
 
-// appleCreationDate finds the clock on the wall that an iPhone writes, "2024-07-13T15:30:12+0200"
-// (QuickTime File Format, Metadata).
+// appleCreationDate returns the local wall-clock time that an iPhone records in the form
+// "2024-07-13T15:30:12+0200" (QuickTime File Format, Metadata). It returns the zero time if there
+// is none.
 func appleCreationDate(meta fileSection) time.Time {
-	if string(meta.readBytes(0, 4)) == "\x00\x00\x00\x00" { // in MP4 the box has a version
+	if string(meta.readBytes(0, 4)) == "\x00\x00\x00\x00" { // in MP4 the meta box starts with a version field
 		meta = meta.sliceFrom(4)
 	}
 	n := uint32(0)

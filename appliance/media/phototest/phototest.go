@@ -1,4 +1,5 @@
-// Package phototest makes photos and films for tests, with what cameras write into them.
+// Package phototest generates photos and videos for tests, including the metadata that cameras
+// write.
 package phototest
 
 import (
@@ -14,23 +15,23 @@ import (
 
 var bigEndian = binary.BigEndian
 
-// Photo says what a JPEG is to be.
+// Photo describes a JPEG file to generate.
 type Photo struct {
-	// Width and Height are those of the picture as it is stored; 64 and 48 when zero.
+	// Width and Height are the size of the stored image in pixels. They default to 64 and 48.
 	Width, Height int
-	// Seed gives it its colours: photos with different ones have different bytes.
+	// Seed determines the colours. Photos with different seeds have different content.
 	Seed int
-	// TakenAt is its date in Exif; zero for none.
+	// TakenAt is the Exif capture time. Zero means none.
 	TakenAt time.Time
-	// Orientation is its orientation in Exif; zero for none.
+	// Orientation is the Exif orientation. Zero means none.
 	Orientation int
-	// WithThumbnail puts a picture of 160 by 120 pixels into it.
+	// WithThumbnail embeds a thumbnail of 160x120 pixels.
 	WithThumbnail bool
-	// WithNoise makes it as hard to compress as a photograph.
+	// WithNoise adds noise, which makes the image as hard to compress as a real photograph.
 	WithNoise bool
 }
 
-// JPEG returns the photo. As it is stored, its first quarter, at the top and left, is white.
+// JPEG returns the encoded photo. The top left quarter of the stored image is white.
 func (p Photo) JPEG() []byte {
 	if p.Width == 0 {
 		p.Width, p.Height = 64, 48
@@ -55,11 +56,12 @@ func (p Photo) encodeImage(width, height int) []byte {
 		}
 	}
 	var b bytes.Buffer
-	jpeg.Encode(&b, img, nil) // into memory it never fails
+	jpeg.Encode(&b, img, nil) // writing to a buffer never fails
 	return b.Bytes()
 }
 
-// Exif returns what the photo says of itself, as a TIFF: three directories, the date, the tiny picture.
+// Exif returns the photo's Exif data as a TIFF structure: three IFDs, followed by the date and the
+// thumbnail.
 func (p Photo) Exif() []byte {
 	const main, inner, second, date, thumbnailOffset = 8, 50, 68, 98, 118
 	tag := func(tag, kind uint16, count, value int) []byte {
@@ -78,24 +80,24 @@ func (p Photo) Exif() []byte {
 	)
 }
 
-// ISOBox returns a box of an MP4 or a HEIC.
+// ISOBox returns an ISO-BMFF box, the building block of MP4 and HEIC files.
 func ISOBox(name string, body ...[]byte) []byte {
 	all := slices.Concat(body...)
 	return slices.Concat(bigEndian.AppendUint32(nil, uint32(8+len(all))), []byte(name), all)
 }
 
-// Video says what a film of 1920 by 1080 pixels is to be. It has no frames.
+// Video describes a video file of 1920x1080 pixels to generate. The video has no frames.
 type Video struct {
-	// TakenAt is its date, which it has in UTC.
+	// TakenAt is the creation time. The file stores it in UTC.
 	TakenAt  time.Time
 	Duration time.Duration
-	// Portrait turns it by a quarter.
+	// Portrait rotates the video by 90 degrees.
 	Portrait bool
-	// WithAppleDate writes the date once more, with its zone.
+	// WithAppleDate also writes the creation time with its time zone, as Apple devices do.
 	WithAppleDate bool
 }
 
-// MP4 returns the film, with its description at the end.
+// MP4 returns the encoded video, with the moov box at the end.
 func (f Video) MP4() []byte {
 	numbers := func(all ...uint32) (b []byte) {
 		for _, n := range all {
@@ -110,7 +112,7 @@ func (f Video) MP4() []byte {
 	created := uint32(max(0, f.TakenAt.Unix()+2082844800))
 	moov := [][]byte{
 		ISOBox("mvhd", numbers(0, created, created, 1000, uint32(f.Duration/time.Millisecond)), make([]byte, 80)),
-		ISOBox("trak", ISOBox("tkhd", make([]byte, 84))), // sound
+		ISOBox("trak", ISOBox("tkhd", make([]byte, 84))), // the audio track
 		ISOBox("trak", ISOBox("tkhd", make([]byte, 40), matrix, numbers(1920<<16, 1080<<16))),
 	}
 	if f.WithAppleDate {

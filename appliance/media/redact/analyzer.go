@@ -7,39 +7,40 @@ import (
 	"io"
 )
 
-// What one file may cost.
+// Limits on the resources that one file may use.
 const (
-	readWindowSize     = 64 << 10 // bytes that are read at once
-	maxTableSize       = 16 << 20 // bytes of one table of a film: ten hours have less
-	maxPatchBytes      = 16 << 20 // bytes of all patches
-	maxSpansAndPatches = 1 << 20  // spans and patches
-	maxNestingDepth    = 16       // of pictures in pictures, and of directories
+	readWindowSize     = 64 << 10 // bytes per read
+	maxTableSize       = 16 << 20 // bytes per video table; enough for ten hours
+	maxPatchBytes      = 16 << 20 // total size of all patches
+	maxSpansAndPatches = 1 << 20  // total number of kept spans and patches
+	maxNestingDepth    = 16       // of embedded images and of TIFF directories
 )
 
 var bigEndian, littleEndian = binary.BigEndian, binary.LittleEndian
 
-// analyzer is one look through a file. Its methods report whether they understood their part; after
-// false the caller gives up too, or takes back by try what they found.
+// analyzer makes one pass over a file and collects the byte ranges to keep and the patches to
+// apply. Its parse methods report whether they understood their part of the file. After a false
+// result, the caller either fails too or uses tryParse to roll back what was collected.
 type analyzer struct {
 	r    io.ReaderAt
 	size int64
-	err  error // the first one: from then on nothing is read
+	err  error // first error; it stops all further reads
 
-	buf          []byte // the file from bufOffset on
+	buf          []byte // cached file content starting at bufOffset
 	bufOffset    int64
-	workBudget   int64 // of the work that it may make, in bytes: parts may point at each other for ever
+	workBudget   int64 // remaining work in bytes; stops reference cycles
 	nestingDepth int
 
 	keptSpans  []byteSpan
 	patches    []bytePatch
-	patchBytes int // of put
+	patchBytes int // total size of patches
 }
 
 func newAnalyzer(r io.ReaderAt, size int64) *analyzer {
 	return &analyzer{r: r, size: size, workBudget: 8*size + 4<<20}
 }
 
-// spendBudget counts work, and reports whether the survey goes on.
+// spendBudget deducts n from the work budget and reports whether the analysis may continue.
 func (s *analyzer) spendBudget(n int64) bool {
 	if s.workBudget -= n; s.err == nil && (s.workBudget < 0 || len(s.keptSpans)+len(s.patches) > maxSpansAndPatches || s.patchBytes > maxPatchBytes) {
 		s.err = ErrUnsupportedFormat
@@ -47,7 +48,8 @@ func (s *analyzer) spendBudget(n int64) bool {
 	return s.err == nil
 }
 
-// peek returns up to n first bytes of a part, none after an error. They hold until the next read.
+// peek returns up to n bytes from the start of p, or nil after an error. The bytes are valid until
+// the next read.
 func (s *analyzer) peek(p byteSpan, n int64) []byte {
 	n = min(n, p.size())
 	if n <= 0 || !s.spendBudget(min(n, 16)) {
@@ -69,7 +71,8 @@ func (s *analyzer) peek(p byteSpan, n int64) []byte {
 	return s.buf[p.start-s.bufOffset:][:n]
 }
 
-// peekBuffered returns some first bytes of a part: those that were read already, if they are worth a look.
+// peekBuffered returns some bytes from the start of p. It returns the bytes that are already
+// buffered if there are enough of them, and reads a full window otherwise.
 func (s *analyzer) peekBuffered(p byteSpan) []byte {
 	if have := s.bufOffset + int64(len(s.buf)) - p.start; p.start >= s.bufOffset && have >= 16 {
 		return s.peek(p, have)
@@ -77,7 +80,7 @@ func (s *analyzer) peekBuffered(p byteSpan) []byte {
 	return s.peek(p, readWindowSize)
 }
 
-// readAll returns a copy of a part, nil if it is too large.
+// readAll returns a copy of the content of p, or nil if p is too large.
 func (s *analyzer) readAll(p byteSpan) []byte {
 	if p.size() > maxTableSize || !s.spendBudget(p.size()) {
 		return nil
@@ -85,26 +88,27 @@ func (s *analyzer) readAll(p byteSpan) []byte {
 	return bytes.Clone(s.peek(p, p.size()))
 }
 
-// hasPrefix reports whether a part begins with a text.
+// hasPrefix reports whether the content of p starts with text.
 func (s *analyzer) hasPrefix(p byteSpan, text string) bool {
 	return string(s.peek(p, int64(len(text)))) == text
 }
 
-// keepSpan lets a part go out as it is.
+// keepSpan marks p to be copied to the output unchanged.
 func (s *analyzer) keepSpan(p byteSpan) {
 	if p.size() > 0 && s.spendBudget(1) {
 		s.keptSpans = append(s.keptSpans, p)
 	}
 }
 
-// addPatch has bytes go out in the place of those from at on.
+// addPatch records that b replaces the bytes at offset at in the output.
 func (s *analyzer) addPatch(at int64, b []byte) {
 	if s.patchBytes += len(b); len(b) > 0 && s.spendBudget(1) {
 		s.patches = append(s.patches, bytePatch{at, b})
 	}
 }
 
-// tryParse takes back what fn has found unless it has understood all: that part goes out as zeros.
+// tryParse calls fn and rolls back what fn collected unless it returns true. The part of the file
+// that fn examined is then zeroed.
 func (s *analyzer) tryParse(fn func() bool) bool {
 	kept, patches := len(s.keptSpans), len(s.patches)
 	s.nestingDepth++
@@ -115,7 +119,8 @@ func (s *analyzer) tryParse(fn func() bool) bool {
 	return ok
 }
 
-// fieldReader takes numbers off the front of a table, big-endian. Past its end they are zero, and short is set.
+// fieldReader reads big-endian integers from the front of a byte slice. A read past the end returns
+// zero and sets truncated.
 type fieldReader struct {
 	remaining []byte
 	truncated bool
@@ -131,7 +136,8 @@ func (f *fieldReader) readBytes(n int) []byte {
 	return front
 }
 
-// readInt takes one of up to 8 bytes. One that no file is long enough for is short, too.
+// readInt reads an integer of n bytes, at most 8. A value that is too large to be an offset in any
+// file also sets truncated.
 func (f *fieldReader) readInt(n int) (v int64) {
 	for _, b := range f.readBytes(n) {
 		if v = v<<8 | int64(b); v > 1<<50 {

@@ -10,10 +10,11 @@ import (
 
 const pngSignature = "\x89PNG\r\n\x1a\n"
 
-// inList reports whether a name of four letters is one of a list that has a comma between two.
+// inList reports whether a four-character code is in a comma-separated list.
 func inList(name, list string) bool { return slices.Contains(strings.Split(list, ","), name) }
 
-// parsePNG keeps the chunks that draw. The others become one that no reader knows or needs.
+// parsePNG keeps the PNG chunks that are needed to render the image. All other chunks are passed to
+// redactPNGChunk.
 func (s *analyzer) parsePNG(file byteSpan) bool {
 	s.keepSpan(byteSpan{file.start, file.start + 8})
 	for p := file.sliceFrom(8); ; {
@@ -37,7 +38,9 @@ func (s *analyzer) parsePNG(file byteSpan) bool {
 	}
 }
 
-// redactPNGChunk gives a chunk the checksum of what goes out.
+// redactPNGChunk turns a chunk into an empty ancillary chunk of an unknown type, which readers
+// ignore. A valid Exif chunk is filtered instead. In both cases the chunk gets the checksum of its
+// redacted content.
 func (s *analyzer) redactPNGChunk(name string, extent byteSpan) {
 	body, keptBefore, patchesBefore := byteSpan{extent.start + 8, extent.end - 4}, len(s.keptSpans), len(s.patches)
 	if name != "eXIf" || !s.parseExif(body) {
@@ -45,7 +48,7 @@ func (s *analyzer) redactPNGChunk(name string, extent byteSpan) {
 	}
 	inner := &analyzer{size: s.size, keptSpans: slices.Clone(s.keptSpans[keptBefore:]), patches: slices.Clone(s.patches[patchesBefore:])}
 	sum := crc32.NewIEEE()
-	io.WriteString(sum, name) // a hash takes all
+	io.WriteString(sum, name) // writing to a hash never fails
 	v, ok := inner.buildPlan()
 	for p := body; ok && p.size() > 0 && s.err == nil; p = p.sliceFrom(readWindowSize) {
 		b := bytes.Clone(s.peek(p, readWindowSize))
@@ -57,6 +60,8 @@ func (s *analyzer) redactPNGChunk(name string, extent byteSpan) {
 	s.addPatch(body.end, sum.Sum(nil))
 }
 
+// parseWebP keeps the WebP chunks that are needed to render the image, and filters the Exif and XMP
+// chunks.
 func (s *analyzer) parseWebP(file byteSpan) bool {
 	head := s.peek(file, 8)
 	if head == nil {
@@ -93,7 +98,8 @@ func (s *analyzer) parseWebP(file byteSpan) bool {
 	return true
 }
 
-// parseBMP has nothing but pixels, unless they are a file of another kind.
+// parseBMP keeps a BMP file unchanged, because the format has no metadata. It rejects a BMP file
+// that embeds an image of another format.
 func (s *analyzer) parseBMP(file byteSpan) bool {
 	head := s.peek(file, 34)
 	if len(head) < 34 || littleEndian.Uint32(head[14:]) < 40 || littleEndian.Uint32(head[14:]) > 124 || littleEndian.Uint32(head[30:]) > 3 {
@@ -104,7 +110,8 @@ func (s *analyzer) parseBMP(file byteSpan) bool {
 	return fits && p.size() > 34
 }
 
-// parseGIF keeps pictures, their timing and how often they are played. All else becomes an empty remark.
+// parseGIF keeps the frames of a GIF file, their timing and the loop count. Every other extension
+// is replaced by an empty comment.
 func (s *analyzer) parseGIF(file byteSpan) bool {
 	colorTableSize := func(flags byte) int64 { return int64(flags>>7) * 3 << (flags&7 + 1) }
 	screen := s.peek(file, 11)
@@ -138,7 +145,7 @@ func (s *analyzer) parseGIF(file byteSpan) bool {
 	}
 }
 
-// gifBlocksEnd returns where those of a GIF end with which a part begins.
+// gifBlocksEnd returns the offset at which the GIF data sub-blocks at the start of p end.
 func (s *analyzer) gifBlocksEnd(p byteSpan) int64 {
 	for {
 		n := s.peek(p, 1)
@@ -151,13 +158,14 @@ func (s *analyzer) gifBlocksEnd(p byteSpan) int64 {
 	}
 }
 
-// emptyGIFComment returns one of a GIF that says nothing in so many bytes, three or more.
+// emptyGIFComment returns a GIF comment extension of the given size that contains only zeros. The
+// size must be at least 3.
 func emptyGIFComment(size int) []byte {
 	b := make([]byte, size)
 	b[0], b[1] = '!', 0xfe
 	for at := 2; size-1-at >= 2; at += 1 + int(b[at]) {
 		n := min(size-2-at, 255)
-		if size-2-at-n == 1 { // no block has one byte in all
+		if size-2-at-n == 1 { // do not leave one byte, which is too short for a sub-block
 			n--
 		}
 		b[at] = byte(n)

@@ -2,15 +2,16 @@ package redact
 
 import "strings"
 
-// isImageMetaBox tells the box that has the pictures of a HEIC or AVIF from that of the same name in which a film is described.
+// isImageMetaBox reports whether a meta box holds the images of a HEIC or AVIF file. Videos use a
+// box of the same type for their metadata.
 func (s *analyzer) isImageMetaBox(meta byteSpan) bool {
 	f := s.readBoxFields(meta.sliceFrom(4), "hdlr")
 	f.readBytes(8)
 	return string(f.readBytes(4)) == "pict"
 }
 
-// parseHEIFItems takes those of ISO 23008-12: pictures, Exif and XMP. One of another kind goes out as zeros,
-// unless it is the picture that is shown.
+// parseHEIFItems handles the items of an ISO 23008-12 file: images, Exif and XMP. An item of
+// another type is zeroed. If the primary image has such a type, the file is rejected.
 func (s *analyzer) parseHEIFItems(file, meta byteSpan) bool {
 	const properties = "ipma,hvcC,av1C,avcC,ispe,pixi,colr,irot,imir,clap,pasp,auxC,clli,mdcv,cclv,amve,rloc,lsel,a1op,a1lx,oinf,tols"
 	s.keepSpan(byteSpan{meta.start, meta.start + 4})
@@ -41,8 +42,8 @@ func (s *analyzer) parseHEIFItems(file, meta byteSpan) bool {
 	return complete && ok && hasPrimary
 }
 
-// dropThumbnailItems returns the items that are thumbnails, or tiles of one. It renames their type and
-// their references, so that viewers pass over them.
+// dropThumbnailItems returns the IDs of the items that are thumbnails or tiles of a thumbnail. It
+// patches their item type and the thumbnail references so that viewers ignore them.
 func (s *analyzer) dropThumbnailItems(meta byteSpan) map[int64]bool {
 	const unknown = "skip"
 	refs, _ := s.findBox(meta, "iref")
@@ -71,6 +72,7 @@ func (s *analyzer) dropThumbnailItems(meta byteSpan) map[int64]bool {
 	return previews
 }
 
+// parseItem handles the data of one item and reports whether the item is understood.
 func (s *analyzer) parseItem(kind string, parts []byteSpan) bool {
 	switch {
 	case inList(kind, "hvc1,av01,avc1,grid,iden,iovl,tmap"):
@@ -94,14 +96,14 @@ func (s *analyzer) parseItem(kind string, parts []byteSpan) bool {
 	return false
 }
 
-// itemTypes returns those of the items, by their numbers.
+// itemTypes returns the type of each item, by item ID.
 func (s *analyzer) itemTypes(meta byteSpan) map[int64]string {
 	kinds := map[int64]string{}
 	s.forEachItem(meta, func(id, _ int64, kind string) { kinds[id] = kind })
 	return kinds
 }
 
-// forEachItem calls fn with the number of each item, where its type stands in the file, and its kind.
+// forEachItem calls fn for each item with its ID, the file offset of its type field, and its type.
 func (s *analyzer) forEachItem(meta byteSpan, fn func(id, typeAt int64, kind string)) {
 	info, _ := s.findBox(meta, "iinf")
 	version := fieldReader{remaining: s.peek(info, 1)}
@@ -124,7 +126,7 @@ func (s *analyzer) forEachItem(meta byteSpan, fn func(id, typeAt int64, kind str
 	}
 }
 
-// itemExtents returns where the bytes of the items are (ISO 14496-12 §8.11.3).
+// itemExtents returns the byte ranges of each item, by item ID (ISO 14496-12 §8.11.3).
 func (s *analyzer) itemExtents(file, meta byteSpan) (map[int64][]byteSpan, bool) {
 	inline, _ := s.findBox(meta, "idat")
 	f := s.readBoxFields(meta, "iloc")

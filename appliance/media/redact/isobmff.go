@@ -2,16 +2,19 @@ package redact
 
 import "slices"
 
-// isoBox is one of ISO 14496-12, of which films, HEIC and AVIF are made.
+// isoBox is a box of the ISO base media file format (ISO-BMFF, ISO 14496-12). Videos, HEIC files
+// and AVIF files consist of such boxes.
 type isoBox struct {
 	boxType      string
 	extent, body byteSpan
 }
 
-// maxSiblingBoxes bounds those side by side: a film in fragments has two for each second or so.
+// maxSiblingBoxes limits the number of sibling boxes. A fragmented video has about two boxes per
+// second.
 const maxSiblingBoxes = 1 << 17
 
-// listBoxes returns those of a part, up to the first that is none; whole says that nothing is left.
+// listBoxes returns the boxes in p, up to the first invalid one. The result complete reports that
+// no unparsed boxes remain.
 func (s *analyzer) listBoxes(p byteSpan) (list []isoBox, complete bool) {
 	for p.size() >= 8 && len(list) < maxSiblingBoxes {
 		f := fieldReader{remaining: s.peek(p, 16)}
@@ -31,7 +34,7 @@ func (s *analyzer) listBoxes(p byteSpan) (list []isoBox, complete bool) {
 	return list, p.size() < 8
 }
 
-// findBox returns the body of the first box at a path of names.
+// findBox returns the body of the first box at the given path of box types.
 func (s *analyzer) findBox(p byteSpan, path ...string) (byteSpan, bool) {
 	for _, name := range path {
 		list, _ := s.listBoxes(p)
@@ -44,22 +47,24 @@ func (s *analyzer) findBox(p byteSpan, path ...string) (byteSpan, bool) {
 	return p, true
 }
 
-// readBoxFields returns the body of a box at a path; it is short if there is none.
+// readBoxFields returns a reader for the body of the box at the given path. If there is no such
+// box, every read from the reader is truncated.
 func (s *analyzer) readBoxFields(p byteSpan, path ...string) *fieldReader {
 	body, _ := s.findBox(p, path...)
 	return &fieldReader{remaining: s.readAll(body)}
 }
 
-// keepBoxHeader lets the size and the name of a box go out.
+// keepBoxHeader keeps the size and type fields of a box.
 func (s *analyzer) keepBoxHeader(b isoBox) { s.keepSpan(byteSpan{b.extent.start, b.body.start}) }
 
-// replaceWithFreeBox makes of a box one that readers pass over.
+// replaceWithFreeBox turns a box into a zeroed "free" box, which readers ignore.
 func (s *analyzer) replaceWithFreeBox(b isoBox) {
 	s.keepBoxHeader(b)
 	s.addPatch(b.extent.start+4, []byte("free"))
 }
 
-// filterBoxes keeps the boxes of a part that are among some, and goes into those among others.
+// filterBoxes keeps the boxes in p whose types are listed in keepTypes, and descends into those
+// listed in containerTypes. All other boxes become "free" boxes.
 func (s *analyzer) filterBoxes(p byteSpan, keepTypes, containerTypes string) bool {
 	list, complete := s.listBoxes(p)
 	for _, b := range list {
@@ -76,10 +81,10 @@ func (s *analyzer) filterBoxes(p byteSpan, keepTypes, containerTypes string) boo
 	return complete
 }
 
-// parseISOBMFF takes a film or a picture. Of its data only that goes out to which a track of pictures
-// or of sound leads, or an item that is understood.
+// parseISOBMFF handles an ISO-BMFF video or image. Media data is kept only if a video track, an
+// audio track or an understood item refers to it.
 func (s *analyzer) parseISOBMFF(file byteSpan) bool {
-	list, _ := s.listBoxes(file) // what makers put behind the boxes stays at home
+	list, _ := s.listBoxes(file) // vendor data after the last box is zeroed
 	if len(list) == 0 || !inList(list[0].boxType, "ftyp,moov,mdat,wide,free,skip,pnot") {
 		return false
 	}
@@ -97,7 +102,7 @@ func (s *analyzer) parseISOBMFF(file byteSpan) bool {
 			ok = s.filterBoxes(b.body, "mfhd,tfhd,tfdt,trun,sbgp,sgpd,sdtp", "traf")
 		case b.boxType == "meta" && s.isImageMetaBox(b.body):
 			ok, hasMedia = s.parseHEIFItems(file, b.body), true
-		case b.boxType == "mpvd" && s.tryParse(func() bool { return s.parseISOBMFF(b.body) }): // the film of a photo
+		case b.boxType == "mpvd" && s.tryParse(func() bool { return s.parseISOBMFF(b.body) }): // the video of a motion photo
 		default:
 			s.replaceWithFreeBox(b)
 		}
@@ -108,8 +113,9 @@ func (s *analyzer) parseISOBMFF(file byteSpan) bool {
 	return hasMedia
 }
 
-// parseMovie takes the tracks of pictures and sound. Others have subtitles, the way that the camera
-// went, and the like: they are taken out of the film, which cannot be done where it comes in fragments.
+// parseMovie keeps the video and audio tracks of a moov box. Other tracks hold data such as
+// subtitles or the camera's GPS track, and are removed. A track cannot be removed from a fragmented
+// video, so such a file is rejected.
 func (s *analyzer) parseMovie(file, moov byteSpan, fragmented bool) bool {
 	list, complete := s.listBoxes(moov)
 	hasTrack := false
@@ -135,7 +141,8 @@ func (s *analyzer) parseMovie(file, moov byteSpan, fragmented bool) bool {
 	return complete && hasTrack
 }
 
-// parseTrack takes one. Frames that are files with an Exif of their own, or of an unknown kind, are not understood.
+// parseTrack handles one video or audio track. It rejects a track with an unknown video codec, or
+// with frames that are image files and may carry their own Exif data.
 func (s *analyzer) parseTrack(file, trak byteSpan, isVideo bool) bool {
 	tables, found := s.findBox(trak, "mdia", "minf", "stbl")
 	described, _ := s.findBox(tables, "stsd")
@@ -150,7 +157,8 @@ func (s *analyzer) parseTrack(file, trak byteSpan, isVideo bool) bool {
 		s.keepSamples(file, tables, s.pcmFrameSize(codecs[0], isVideo))
 }
 
-// pcmFrameSize is how long a sample is whose table says 1, as old QuickTime does of plain sound; 0 if not known.
+// pcmFrameSize returns the real size of a sample for which the sample size table says 1. Old
+// QuickTime files do that for uncompressed audio. It returns 0 if the size is unknown.
 func (s *analyzer) pcmFrameSize(codec isoBox, isVideo bool) int64 {
 	if isVideo || !inList(codec.boxType, "sowt,twos,raw ,in24,in32,fl32,fl64,ulaw,alaw") {
 		return 0
@@ -169,7 +177,7 @@ func (s *analyzer) pcmFrameSize(codec isoBox, isVideo bool) int64 {
 	return channels * bits / 8
 }
 
-// keepSamples keeps the data of a track, chunk by chunk (ISO 14496-12 §8.7).
+// keepSamples keeps the media data of a track, chunk by chunk (ISO 14496-12 §8.7).
 func (s *analyzer) keepSamples(file, tables byteSpan, frame int64) bool {
 	sizes, runs, chunks, width := s.readBoxFields(tables, "stsz"), s.readBoxFields(tables, "stsc"), s.readBoxFields(tables, "stco"), 4
 	if len(chunks.remaining) == 0 {

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Markers of ITU T.81, table B.1.
+// JPEG markers (ITU T.81, table B.1).
 const (
 	jpegSignature = "\xff\xd8\xff"
 
@@ -15,15 +15,17 @@ const (
 	markerApp1        = 0xe1
 	markerApp2        = 0xe2
 	markerAdobe       = 0xee
-	markerUnusedApp   = 0xef // APP15, which nobody reads
+	markerUnusedApp   = 0xef // APP15, which readers ignore
 	markerComment     = 0xfe
 )
 
-// maxTrailerAttempts bounds the tries at what follows a JPEG.
+// maxTrailerAttempts limits the number of attempts to parse files that are appended to a JPEG
+// image.
 const maxTrailerAttempts = 64
 
-// parseJPEGWithTrailer is a JPEG and what phones put behind it: a gain map, which is a JPEG, and a short film. Other
-// pictures there go out as zeros: they are previews or unedited originals.
+// parseJPEGWithTrailer handles a JPEG image and the files that phones append to it: an HDR gain
+// map, which is another JPEG image, and a short video. Other appended images are zeroed, because
+// they are previews or unedited originals.
 func (s *analyzer) parseJPEGWithTrailer(file byteSpan) bool {
 	end, ok := s.parseJPEG(file)
 	for rest, tries := (byteSpan{end, file.end}), 0; ok && tries < maxTrailerAttempts; tries++ {
@@ -43,8 +45,8 @@ func (s *analyzer) parseJPEGWithTrailer(file byteSpan) bool {
 	return ok
 }
 
-// isGainMap reports whether a JPEG says that it is the gain map of an HDR photo, in the way of
-// Adobe and Google, of Apple, or of ISO 21496-1.
+// isGainMap reports whether a JPEG image identifies itself as the gain map of an HDR photo. It
+// recognizes the conventions of Adobe and Google, of Apple, and of ISO 21496-1.
 func (s *analyzer) isGainMap(p byteSpan) bool {
 	head := s.peek(p, 8<<10)
 	return slices.ContainsFunc([]string{"hdr-gain-map", "HDRGainMap", "urn:iso:std:iso:ts:21496:-1"}, func(marker string) bool {
@@ -52,7 +54,8 @@ func (s *analyzer) isGainMap(p byteSpan) bool {
 	})
 }
 
-// findEmbeddedFile returns what is left of a part from where a JPEG or a film may begin.
+// findEmbeddedFile returns the rest of p, starting at the first position at which a JPEG image or a
+// video may begin.
 func (s *analyzer) findEmbeddedFile(p byteSpan) byteSpan {
 	for p.size() >= 8 {
 		b := s.peek(p, readWindowSize)
@@ -71,7 +74,8 @@ func (s *analyzer) findEmbeddedFile(p byteSpan) byteSpan {
 	return byteSpan{p.end, p.end}
 }
 
-// parseJPEG returns where the JPEG ends with which a part begins. One that breaks off in its pixels is taken.
+// parseJPEG handles the JPEG image at the start of p and returns the offset of its end. It accepts
+// an image that is truncated within its scan data.
 func (s *analyzer) parseJPEG(p byteSpan) (end int64, ok bool) {
 	if !s.hasPrefix(p, jpegSignature) {
 		return 0, false
@@ -105,7 +109,8 @@ func (s *analyzer) parseJPEG(p byteSpan) (end int64, ok bool) {
 	return p.end, scanned
 }
 
-// keepScanData keeps the coded data with which a part begins, and returns where the next marker is.
+// keepScanData keeps the entropy-coded data at the start of p and returns the offset of the next
+// marker.
 func (s *analyzer) keepScanData(p byteSpan) (end int64) {
 	rest := p
 	for rest.size() >= 2 {
@@ -129,7 +134,7 @@ func (s *analyzer) keepScanData(p byteSpan) (end int64) {
 	return p.end
 }
 
-// parseJPEGSegment takes one with its marker and length.
+// parseJPEGSegment handles one JPEG segment. The span includes the marker and the length field.
 func (s *analyzer) parseJPEGSegment(marker byte, extent byteSpan) bool {
 	const exif, xmp = "Exif\x00\x00", "http://ns.adobe.com/xap/1.0/\x00"
 	body := extent.sliceFrom(4)
@@ -145,7 +150,7 @@ func (s *analyzer) parseJPEGSegment(marker byte, extent byteSpan) bool {
 		keepPrefix(len(xmp))
 		s.redactXMP(body.sliceFrom(int64(len(xmp))))
 	case marker == markerApp2 && (s.hasPrefix(body, "ICC_PROFILE\x00") || s.hasPrefix(body, "MPF\x00") || s.hasPrefix(body, "urn:iso:std:iso:ts:21496:-1\x00")):
-		s.keepSpan(extent) // colours, where the pictures behind begin, and how bright they make this one
+		s.keepSpan(extent) // colour profile, index of appended images, and gain map parameters
 	case marker >= markerApp0 && marker <= markerComment:
 		keepPrefix(0)
 		s.addPatch(extent.start+1, []byte{markerUnusedApp})

@@ -1,13 +1,15 @@
-// Package redact lets a photo or a film go out without the place where it was taken, the name of
-// its owner, the number of its camera, or a preview that may show more than the picture does.
+// Package redact removes private metadata from a photo or video before it is shared. It removes the
+// location, the owner's name, the camera's serial number, and previews that may show more than the
+// image does.
 //
-// It does not look for what tells: it finds what is needed to show the picture, and a few
-// facts such as the date, and sends zeros for all else. So what a camera of tomorrow adds, and
-// what an editor left between the parts of a file, stays at home too. Pixels are not touched
-// and every byte keeps its place: lengths and ranges hold.
+// The package works with an allowlist and does not search for private data. It finds the bytes that
+// are needed to display the image, and a few facts such as the date, and replaces everything else
+// with zeros. This also removes metadata that future cameras add, and data that an editor left
+// between the parts of a file. Pixels are not changed and every byte keeps its offset, so lengths
+// and byte ranges stay valid.
 //
-// It knows JPEG (with the gain map and the film behind it), HEIC, AVIF, PNG, WebP, GIF, BMP,
-// TIFF, DNG, MP4, QuickTime and XMP files. It does not look into the coded frames of a film.
+// The supported formats are JPEG (including an appended gain map and video), HEIC, AVIF, PNG, WebP,
+// GIF, BMP, TIFF, DNG, MP4, QuickTime and XMP. The encoded frames of a video are not inspected.
 package redact
 
 import (
@@ -20,31 +22,34 @@ import (
 	"sort"
 )
 
-// ErrUnsupportedFormat says that a file is of another kind, or so odd that nobody can tell where its
-// place stands. If it is a picture or a film, it must not go out.
+// ErrUnsupportedFormat means that a file has an unsupported format, or is so malformed that its
+// location data cannot be found reliably. If the file is an image or a video, it must not be
+// shared.
 var ErrUnsupportedFormat = errors.New("veil: not understood")
 
-// Plan is what goes out of one file. It does not change, and is safe for concurrent use.
+// Plan describes how to redact one file: which bytes to keep and which to replace. It is immutable
+// and safe for concurrent use.
 type Plan struct {
 	fileSize  int64
-	keptSpans []byteSpan  // go out as they are; rising, and none touches another
-	patches   []bytePatch // lie over them; rising, and none overlaps another
+	keptSpans []byteSpan  // copied unchanged; sorted, and never adjacent
+	patches   []bytePatch // applied over the kept spans; sorted, and never overlapping
 }
 
-// byteSpan is a part of the file, from at to before end.
+// byteSpan is the half-open byte range [start, end) of the file.
 type byteSpan struct{ start, end int64 }
 
 func (s byteSpan) size() int64 { return s.end - s.start }
 
-// sliceFrom returns what is left behind so many bytes.
+// sliceFrom returns the span without its first n bytes.
 func (s byteSpan) sliceFrom(n int64) byteSpan { return byteSpan{min(s.start+n, s.end), s.end} }
 
-// subspan returns n bytes from an offset on; false if they are not all within.
+// subspan returns the n bytes at offset within the span. It returns false if they are not all
+// inside the span.
 func (s byteSpan) subspan(offset, n int64) (byteSpan, bool) {
 	return byteSpan{s.start + offset, s.start + offset + n}, offset >= 0 && n >= 0 && offset <= s.size() && n <= s.size()-offset
 }
 
-// bytePatch is bytes that go out in the place of others.
+// bytePatch is a sequence of bytes that replaces the original bytes at an offset.
 type bytePatch struct {
 	offset int64
 	data   []byte
@@ -52,7 +57,8 @@ type bytePatch struct {
 
 func (p bytePatch) end() int64 { return p.offset + int64(len(p.data)) }
 
-// Analyze reads a file, of a film only the tables, and returns its veil. Errors are ErrUnsupportedFormat and those of r.
+// Analyze reads a file and returns the plan for redacting it. For a video it reads only the tables,
+// not the media data. The error is [ErrUnsupportedFormat] or an error from r.
 func Analyze(r io.ReaderAt, size int64) (*Plan, error) {
 	s := newAnalyzer(r, size)
 	understood := s.parseFile(byteSpan{0, size})
@@ -66,6 +72,7 @@ func Analyze(r io.ReaderAt, size int64) (*Plan, error) {
 	return v, nil
 }
 
+// parseFile detects the format of the file and calls the parser for that format.
 func (s *analyzer) parseFile(file byteSpan) bool {
 	switch head := s.peek(file, 16); {
 	case len(head) < 12:
@@ -89,7 +96,8 @@ func (s *analyzer) parseFile(file byteSpan) bool {
 	return s.parseISOBMFF(file)
 }
 
-// buildPlan puts in order what was found; false if two parts of the file claim the same bytes.
+// buildPlan sorts and merges the collected spans and patches. It returns false if two patches
+// overlap.
 func (s *analyzer) buildPlan() (*Plan, bool) {
 	v := &Plan{fileSize: s.size}
 	slices.SortFunc(s.keptSpans, func(a, b byteSpan) int { return cmp.Compare(a.start, b.start) })
@@ -110,7 +118,7 @@ func (s *analyzer) buildPlan() (*Plan, bool) {
 	return v, true
 }
 
-// MemorySize is about how many bytes of memory it takes.
+// MemorySize returns the approximate memory use of the plan in bytes.
 func (v *Plan) MemorySize() int {
 	n := 64 + 16*len(v.keptSpans)
 	for _, p := range v.patches {
@@ -119,24 +127,26 @@ func (v *Plan) MemorySize() int {
 	return n
 }
 
-// NewReader returns the file as it goes out. r must have the bytes that Of has read.
+// NewReader returns a reader for the redacted file. The reader r must have the same content that
+// [Analyze] read.
 func (v *Plan) NewReader(r io.ReaderAt) *io.SectionReader {
 	return io.NewSectionReader(redactingReader{v, r}, 0, v.fileSize)
 }
 
+// redactingReader reads a file and redacts the bytes that it returns.
 type redactingReader struct {
 	*Plan
 	r io.ReaderAt
 }
 
-// ReadAt reads and covers.
+// ReadAt reads from the underlying file and redacts the result.
 func (v redactingReader) ReadAt(b []byte, at int64) (int, error) {
 	n, err := v.r.ReadAt(b, at)
 	v.redactInPlace(b[:n], at)
 	return n, err
 }
 
-// redactInPlace makes of the file's bytes from at on those that go out.
+// redactInPlace redacts b in place. The slice holds the bytes of the file that start at offset at.
 func (v *Plan) redactInPlace(b []byte, at int64) {
 	end, done := at+int64(len(b)), at
 	for i := sort.Search(len(v.keptSpans), func(i int) bool { return v.keptSpans[i].end > at }); i < len(v.keptSpans) && v.keptSpans[i].start < end; i++ {
@@ -150,7 +160,7 @@ func (v *Plan) redactInPlace(b []byte, at int64) {
 	}
 }
 
-// RedactBytes returns a file that is in memory as it goes out, and leaves it as it is.
+// RedactBytes returns a redacted copy of a file that is in memory. It does not modify file.
 func RedactBytes(file []byte) ([]byte, error) {
 	v, err := Analyze(bytes.NewReader(file), int64(len(file)))
 	if err != nil {

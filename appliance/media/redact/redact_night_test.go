@@ -27,7 +27,8 @@ import (
 
 var cameraDir = flag.String("cameras", "", "a folder with files of real cameras, which exiftool and ffmpeg check besides those of testdata")
 
-// TestRedact_VerifiedByExiftoolAndFFmpeg has exiftool look for places in what goes out, and ffmpeg play it.
+// TestRedact_VerifiedByExiftoolAndFFmpeg checks redacted files with independent tools. Exiftool
+// must find no location or identity tags, and ffmpeg must decode the same frames as before.
 func TestRedact_VerifiedByExiftoolAndFFmpeg(t *testing.T) {
 	testtier.RequireTool(t, "exiftool")
 	testtier.RequireTool(t, "ffmpeg")
@@ -67,7 +68,7 @@ func TestRedact_VerifiedByExiftoolAndFFmpeg(t *testing.T) {
 	}
 }
 
-// decodedMediaHash returns the hash of all frames and sound.
+// decodedMediaHash returns a hash of all video frames and audio that ffmpeg decodes from the file.
 func decodedMediaHash(dir, name string) string {
 	out, _ := exec.Command("ffmpeg", "-v", "quiet", "-i", filepath.Join(dir, name), "-map", "0:V?", "-map", "0:a?", "-f", "md5", "-").Output()
 	return string(out)

@@ -34,7 +34,7 @@ func readTestdata(t testing.TB, name string) []byte {
 	return b
 }
 
-// loadSamples are files that tell where they were taken, and by whom: see testdata/make.sh.
+// loadSamples returns test files that contain a location and an owner's name. See testdata/make.sh.
 func loadSamples(t testing.TB) map[string][]byte {
 	all := map[string][]byte{}
 	for _, name := range strings.Fields("still.jpg still.png still.webp still.gif still.tif still.avif film.mp4 film.mov fragments.mp4") {
@@ -55,7 +55,7 @@ func loadSamples(t testing.TB) map[string][]byte {
 	return all
 }
 
-// buildDNG has a JPEG for its pixels, in a directory below the first, and a serial number.
+// buildDNG builds a DNG file that has a serial number, and JPEG image data in a sub-IFD.
 func buildDNG(pixels []byte) []byte {
 	b := []byte("MM\x00*\x00\x00\x00\x10SECRET\x00\x00")
 	for _, entries := range [][][4]int{
@@ -71,7 +71,8 @@ func buildDNG(pixels []byte) []byte {
 	return append(b, pixels...)
 }
 
-// findPrivateData returns a trace of the place or the owner. Exif has 48° 51′ 27.72″ as fractions.
+// findPrivateData returns the first trace of the location or the owner in b, or "" if there is
+// none. Exif stores the latitude 48° 51′ 27.72″ as rational numbers.
 func findPrivateData(b []byte) string {
 	for _, trace := range []string{"SECRET", "48.85", "48,51", "\x00\x00\x00\x30\x00\x00\x00\x01\x00\x00\x00\x33", "\x30\x00\x00\x00\x01\x00\x00\x00\x33", "loci", "\xa9xyz"} {
 		if bytes.Contains(b, []byte(trace)) {
@@ -119,10 +120,11 @@ func TestRedact_KeepsMotionAndHDRData(t *testing.T) {
 	}
 }
 
-// An editor may leave the camera's previews in a file, where they show what was cropped or painted over.
+// TestPreviews_AreNotSent checks that previews are removed. An editor may leave the camera's
+// previews in a file, where they show what was cropped or painted over.
 func TestPreviews_AreNotSent(t *testing.T) {
 	still := readTestdata(t, "still.jpg")
-	scan := still[bytes.LastIndex(still, []byte{0xff, 0xda}):] // the sample has it twice: the picture is its own preview
+	scan := still[bytes.LastIndex(still, []byte{0xff, 0xda}):] // occurs twice, because the sample is its own preview
 	gainMap := slices.Concat(still[:2], []byte("\xff\xe2\x00\x1eurn:iso:std:iso:ts:21496:-1\x00"), still[2:])
 	for name, tc := range map[string]struct {
 		file     []byte
@@ -176,7 +178,7 @@ func TestRedact_RejectsUnsupportedFiles(t *testing.T) {
 	}
 }
 
-// failingReader reads so many times.
+// failingReader fails after a given number of reads.
 type failingReader struct {
 	io.ReaderAt
 	readsLeft *int

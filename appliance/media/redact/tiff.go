@@ -5,29 +5,29 @@ import (
 	"slices"
 )
 
-// Tags of TIFF 6.0, Exif 2.32 and DNG 1.7 that lead to other parts of the file.
+// Tags of TIFF 6.0, Exif 2.32 and DNG 1.7 that describe or point to other parts of the file.
 const (
-	tagSubfileType     = 254 // bit 0: a reduced copy of another picture
+	tagSubfileType     = 254 // bit 0 marks a reduced-size copy of another image
 	tagCompression     = 259
 	tagStripOffsets    = 273
 	tagStripByteCounts = 279
 	tagTileOffsets     = 324
 	tagTileByteCounts  = 325
-	tagSubIFDs         = 330 // SubIFDs
+	tagSubIFDs         = 330
 	tagExifIFD         = 34665
 	tagInteropIFD      = 40965
 	tagDNGVersion      = 50706
 )
 
-// isAllowedTag reports whether a tag goes out: how the pixels are to be read, when the picture was
-// taken, with which model, and how that was set. The preview (513, 514) does not: it may show what
-// was cropped or painted over.
+// isAllowedTag reports whether a tag is kept. The allowed tags describe the pixel format, the
+// capture time, the camera model and the camera settings. The thumbnail (tags 513 and 514) is not
+// allowed, because it may show what was cropped or painted over.
 func isAllowedTag(tag uint16) bool {
 	in := func(first, last uint16) bool { return tag >= first && tag <= last }
 	switch tag {
-	case 269, 270, 285, 288, 289, 315, 316, 333, 337: // names, titles, artist, computer
+	case 269, 270, 285, 288, 289, 315, 316, 333, 337: // names, titles, artist and host computer
 		return false
-	case 50735, 50740, 50781, 50827, 50828, 50933, 50971: // serial number, the maker's own data, the file that it was made of
+	case 50735, 50740, 50781, 50827, 50828, 50933, 50971: // serial number, private vendor data and the original raw file
 		return false
 	case 347, 33421, 33422, 33434, 33437, 34675, 34850, 34855, 34864, 36864, 36867, 36868, 37121, 37122, 42034, 42035, 42036, 42080, tagExifIFD, tagInteropIFD:
 		return true
@@ -36,29 +36,32 @@ func isAllowedTag(tag uint16) bool {
 		in(40960, 40963) || in(41486, 41488) || in(41495, 41495) || in(41728, 41730) || in(41985, 41994) || in(tagDNGVersion, 52544)
 }
 
-// tiffParser is a TIFF file, or the Exif of another.
+// tiffParser handles a TIFF structure, which is either a TIFF file or the Exif data of another
+// file.
 type tiffParser struct {
 	*analyzer
 	extent      byteSpan
 	byteOrder   binary.ByteOrder
-	standalone  bool // it is a file: without its pixels it is worth nothing
+	standalone  bool // a TIFF file rather than Exif, so its pixels are required
 	visitedIFDs map[int64]bool
 	isDNG       bool
 }
 
-// ifdEntry is one of a directory.
+// ifdEntry is an entry of a TIFF image file directory (IFD).
 type ifdEntry struct {
-	raw       []byte // its 12 bytes
-	valueSize int64  // bytes of one value
+	raw       []byte // the 12 bytes of the entry
+	valueSize int64  // size of one value in bytes
 	valueSpan byteSpan
 }
 
-// parseExif takes what describes a picture of another kind. After false nothing of it goes out.
+// parseExif handles the Exif data of an image in another format. If it returns false, all of the
+// Exif data is zeroed.
 func (s *analyzer) parseExif(p byteSpan) bool {
 	return s.tryParse(func() bool { return s.parseTIFFStructure(p, false) })
 }
 
-// parseTIFF takes a TIFF or a DNG. The raw files of makers are TIFF too, but cannot be read without their notes.
+// parseTIFF handles a TIFF or DNG file. Vendor raw formats are also TIFF, but they cannot be
+// decoded without their maker notes.
 func (s *analyzer) parseTIFF(p byteSpan) bool {
 	return !s.hasPrefix(p.sliceFrom(8), "CR\x02") && s.parseTIFFStructure(p, true)
 }
@@ -78,7 +81,7 @@ func (s *analyzer) parseTIFFStructure(p byteSpan, standalone bool) bool {
 	return t.parseIFDChain(int64(t.byteOrder.Uint32(head[4:])))
 }
 
-// parseIFDChain takes one and those that follow it.
+// parseIFDChain handles the IFD at offset and all IFDs that are chained to it.
 func (t *tiffParser) parseIFDChain(offset int64) bool {
 	for offset != 0 {
 		if !t.tryParse(func() (ok bool) { offset, ok = t.rewriteIFD(offset); return ok }) {
@@ -88,7 +91,8 @@ func (t *tiffParser) parseIFDChain(offset int64) bool {
 	return true
 }
 
-// rewriteIFD writes one anew, with its harmless entries alone, and returns where the next is.
+// rewriteIFD rewrites an IFD so that it contains only the allowed entries. It returns the offset of
+// the next IFD.
 func (t *tiffParser) rewriteIFD(offset int64) (next int64, ok bool) {
 	count, fits := t.extent.subspan(offset, 2)
 	if !fits || offset < 8 || t.visitedIFDs[offset] {
@@ -120,7 +124,7 @@ func (t *tiffParser) rewriteIFD(offset int64) (next int64, ok bool) {
 		}
 	}
 	t.byteOrder.PutUint16(out, uint16(len(out)/12))
-	if !t.standalone { // in an Exif, only the preview follows
+	if !t.standalone { // in Exif data, the next IFD holds only the thumbnail
 		t.addPatch(count.start, append(out, 0, 0, 0, 0))
 		return 0, true
 	}
@@ -128,7 +132,8 @@ func (t *tiffParser) rewriteIFD(offset int64) (next int64, ok bool) {
 	return int64(t.byteOrder.Uint32(raw[len(raw)-4:])), true
 }
 
-// allowedEntries returns the harmless ones of a table that stands at a place, and their order.
+// allowedEntries returns the allowed entries of an IFD table at file offset at, and their tags in
+// the original order.
 func (t *tiffParser) allowedEntries(table []byte, at int64) (byTag map[uint16]ifdEntry, tags []uint16) {
 	units := [...]int64{1: 1, 1, 2, 4, 8, 1, 1, 2, 4, 8, 4, 8, 4}
 	byTag = map[uint16]ifdEntry{}
@@ -150,7 +155,7 @@ func (t *tiffParser) allowedEntries(table []byte, at int64) (byTag map[uint16]if
 	return byTag, tags
 }
 
-// intValues returns the values of an entry that has whole ones.
+// intValues returns the values of an entry that holds integers.
 func (t *tiffParser) intValues(e ifdEntry) (list []int64) {
 	if e.valueSize != 2 && e.valueSize != 4 {
 		return nil
@@ -165,8 +170,9 @@ func (t *tiffParser) intValues(e ifdEntry) (list []int64) {
 	return list
 }
 
-// parseReferencedData takes what the entries of a directory lead to, and removes those whose part is not
-// understood. False: that was pixels.
+// parseReferencedData handles the sub-IFDs and the image data that the entries of an IFD point to.
+// It removes entries whose sub-IFDs are not understood. It returns false if image data was not
+// understood.
 func (t *tiffParser) parseReferencedData(entries map[uint16]ifdEntry) (complete bool) {
 	_, dng := entries[tagDNGVersion]
 	t.isDNG, complete = t.isDNG || dng, true
@@ -177,7 +183,8 @@ func (t *tiffParser) parseReferencedData(entries map[uint16]ifdEntry) (complete 
 			complete = complete && tag != tagSubIFDs
 		}
 	}
-	// A preview goes out as zeros. In a DNG it stays: the raw pixels beside it are never edited.
+	// A preview is zeroed, except in a DNG file. The raw pixels of a DNG file are never edited, so
+	// its preview reveals nothing more.
 	if reduced := append(t.intValues(entries[tagSubfileType]), 0)[0]&1 != 0; !t.standalone || reduced && !t.isDNG {
 		return complete
 	}
@@ -190,7 +197,8 @@ func (t *tiffParser) parseReferencedData(entries map[uint16]ifdEntry) (complete 
 	return complete
 }
 
-// parseSubIFDs takes the directories that an entry leads to. Only those of pictures have followers.
+// parseSubIFDs handles the IFDs that an entry points to. Only image IFDs can have further IFDs
+// chained to them.
 func (t *tiffParser) parseSubIFDs(e ifdEntry, isImage bool) bool {
 	offsets := t.intValues(e)
 	return len(offsets) > 0 && !slices.ContainsFunc(offsets, func(offset int64) bool {
@@ -202,7 +210,8 @@ func (t *tiffParser) parseSubIFDs(e ifdEntry, isImage bool) bool {
 	})
 }
 
-// keepStripsOrTiles takes the strips or tiles of a picture. Each may be a JPEG with an Exif of its own.
+// keepStripsOrTiles handles the strips or tiles of an image. Each of them may be a JPEG image with
+// its own Exif data.
 func (t *tiffParser) keepStripsOrTiles(offsets, sizes []int64, compression int64) bool {
 	if len(offsets) != len(sizes) || len(offsets) == 0 {
 		return false
@@ -211,7 +220,7 @@ func (t *tiffParser) keepStripsOrTiles(offsets, sizes []int64, compression int64
 		p, ok := t.extent.subspan(offsets[i], sizes[i])
 		switch {
 		case !ok:
-		case slices.Contains([]int64{1, 2, 3, 4, 5, 8, 32773, 32946}, compression), compression == 52546 && t.hasPrefix(p, "\xff\x0a"): // bare JPEG XL
+		case slices.Contains([]int64{1, 2, 3, 4, 5, 8, 32773, 32946}, compression), compression == 52546 && t.hasPrefix(p, "\xff\x0a"): // a bare JPEG XL codestream
 			t.keepSpan(p)
 		case compression == 6, compression == 7, compression == 34892:
 			ok = t.parseJPEGWithTrailer(p)

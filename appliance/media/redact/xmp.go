@@ -9,12 +9,14 @@ import (
 	"strings"
 )
 
-// maxXMPSize is the most bytes of which anything goes out.
+// maxXMPSize is the size in bytes of the largest XMP packet that is filtered. A larger packet is
+// zeroed completely.
 const maxXMPSize = 1 << 20
 
 var xmlAttributePattern = regexp.MustCompile(`([^\s=<>"']+)\s*=\s*("[^"]*"|'[^']*')`)
 
-// isAllowedXMPProperty reports whether a property goes out: those by which a picture is bright, moves or is a panorama.
+// isAllowedXMPProperty reports whether an XMP property is kept. The allowed properties describe HDR
+// gain maps, motion photos, panoramas, the orientation and the creation date.
 func isAllowedXMPProperty(name string) bool {
 	for _, prefix := range []string{
 		"hdrgm:", "HDRGainMap:", "HDRToneMap:", "apdi:", "Container:", "Item:", "GContainer:", "GContainerItem:", "GPano:",
@@ -27,7 +29,8 @@ func isAllowedXMPProperty(name string) bool {
 	return false
 }
 
-// redactXMP puts blanks for all properties but the needed ones, and for all of it if it is no XML.
+// redactXMP replaces all XMP properties except the allowed ones with spaces. It blanks the whole
+// packet if it is not valid XML.
 func (s *analyzer) redactXMP(p byteSpan) {
 	if p.size() > maxXMPSize {
 		return
@@ -40,13 +43,13 @@ func (s *analyzer) redactXMP(p byteSpan) {
 	s.addPatch(p.start, out)
 }
 
-// elementPolicy is what becomes of an element.
+// elementPolicy says how much of an XML element is kept.
 type elementPolicy int
 
 const (
-	keepTagsOnly elementPolicy = iota // its tags go out, but no text
-	keepElement                       // with its text
-	dropElement                       // with all that is in it
+	keepTagsOnly elementPolicy = iota // keep the tags but not the text
+	keepElement                       // keep the tags and the text
+	dropElement                       // remove the element and all of its content
 )
 
 func policyForElement(name string, parent elementPolicy) elementPolicy {
@@ -61,7 +64,8 @@ func policyForElement(name string, parent elementPolicy) elementPolicy {
 	return dropElement
 }
 
-// filterXMP copies what goes out of a text to the same places of out.
+// filterXMP copies the allowed parts of the XMP packet text to the same offsets in out. It returns
+// false if the XML is malformed.
 func filterXMP(out, text []byte) bool {
 	d := xml.NewDecoder(bytes.NewReader(bytes.TrimRight(text, "\x00")))
 	stack := []elementPolicy{keepTagsOnly}

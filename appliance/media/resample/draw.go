@@ -6,7 +6,7 @@ import (
 	"image/draw"
 )
 
-// DrawImage takes all of the picture at once. What is clear in it becomes white.
+// DrawImage scales a complete image into the output. Transparent areas become white.
 func (f *Scaler) DrawImage(img image.Image) {
 	b := img.Bounds()
 	planes := [3]*PlaneScaler{f.NewPlaneScaler(0, 1, 1), f.NewPlaneScaler(1, 1, 1), f.NewPlaneScaler(2, 1, 1)}

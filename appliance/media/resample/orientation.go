@@ -2,20 +2,22 @@ package resample
 
 import "image"
 
-// Orientation is what makes a stored picture upright, in the order of its fields. Zero is nothing.
+// Orientation is the transformation that makes a stored image upright. The steps are applied in the
+// order of the fields. The zero value is the identity.
 type Orientation struct {
-	Transpose bool // rows become columns
-	FlipX     bool // left becomes right
-	FlipY     bool // above becomes below
+	Transpose bool // swap rows and columns
+	FlipX     bool // mirror left to right
+	FlipY     bool // mirror top to bottom
 }
 
-// ExifOrientation is the turn for an orientation of Exif, 1 to 8; none for other numbers.
+// ExifOrientation returns the transformation for an Exif orientation from 1 to 8. It returns the
+// identity for other values.
 func ExifOrientation(orientation int) Orientation {
 	o := orientation
 	return Orientation{Transpose: 5 <= o && o <= 8, FlipX: o == 2 || o == 3 || o == 6 || o == 7, FlipY: o == 3 || o == 4 || o == 7 || o == 8}
 }
 
-// Compose is t, and after it u.
+// Compose returns the transformation that applies t first and u second.
 func (t Orientation) Compose(u Orientation) Orientation {
 	if u.Transpose {
 		t = Orientation{!t.Transpose, t.FlipY, t.FlipX}

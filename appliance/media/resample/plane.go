@@ -2,20 +2,23 @@ package resample
 
 import "math"
 
-// Weights are fixed-point numbers, and so are the samples between the two passes.
+// The number of fractional bits in the fixed-point filter weights, and in the intermediate samples
+// between the horizontal and the vertical pass.
 const (
 	weightBits       = 16
 	intermediateBits = 5
 )
 
-// filterTaps are the samples that make one sample of the small picture: from first on, by weights.
+// filterTaps defines one output sample as a weighted sum of consecutive source samples, starting at
+// firstIndex.
 type filterTaps struct {
 	firstIndex int
 	weights    []int32
 }
 
-// computeTaps spreads n samples over the middle cut samples of a line that has length of them,
-// by the cubic of Catmull and Rom, which is widened as much as the line shrinks.
+// computeTaps returns the filter taps for n output samples. The samples cover the central crop
+// samples of a source line of the given length. The filter is the Catmull-Rom cubic, widened by the
+// downscaling factor.
 func computeTaps(length, crop float64, n int) []filterTaps {
 	step := crop / float64(n)
 	filterWidth := max(step, 1)
@@ -29,7 +32,7 @@ func computeTaps(length, crop float64, n int) []filterTaps {
 			all += catmullRom((float64(x) - middle) / filterWidth)
 		}
 		t, assigned := filterTaps{from, make([]int32, to-from+1)}, int32(0)
-		for x := range t.weights { // what rounding takes from one goes to the next: they add up to one
+		for x := range t.weights { // carry rounding errors forward so that the weights sum to one
 			sum += catmullRom((float64(from+x) - middle) / filterWidth)
 			t.weights[x] = int32(math.Round(sum/all*(1<<weightBits))) - assigned
 			assigned += t.weights[x]
@@ -49,22 +52,22 @@ func catmullRom(x float64) float64 {
 	return 0
 }
 
-// PlaneScaler scales one plane of a picture into its frame.
+// PlaneScaler scales one plane of the source image into the thumbnail.
 type PlaneScaler struct {
 	output       []byte
 	xTaps, yTaps []filterTaps
-	nextSrcRow   int       // the next row that comes
-	finishedRows int       // rows of out that are ready
-	pendingRows  [][]int32 // the sums of the rows from done on that have begun
-	scaledRow    []int32   // the last row, scaled in its width
+	nextSrcRow   int       // index of the next source row
+	finishedRows int       // number of finished output rows
+	pendingRows  [][]int32 // partial sums of the unfinished output rows
+	scaledRow    []int32   // the latest source row, scaled horizontally
 }
 
 func newPlaneScaler(out []byte, xTaps, yTaps []filterTaps) *PlaneScaler {
 	return &PlaneScaler{output: out, xTaps: xTaps, yTaps: yTaps, scaledRow: make([]int32, len(xTaps))}
 }
 
-// WriteRow takes the next row, from the top. It is as long as the plane is wide, or longer;
-// rows below the picture are ignored.
+// WriteRow accepts the next source row, from top to bottom. The row must be at least as long as the
+// plane is wide. Rows below the bottom of the image are ignored.
 func (p *PlaneScaler) WriteRow(row []byte) {
 	y := p.nextSrcRow
 	p.nextSrcRow++
@@ -100,7 +103,7 @@ func (p *PlaneScaler) scaleHorizontally(row []byte) {
 	}
 }
 
-// flushRow writes the first open row out; its memory serves a later one.
+// flushRow writes the first pending row to the output and reuses its buffer for a later row.
 func (p *PlaneScaler) flushRow() {
 	const shift = weightBits + intermediateBits
 	sums := p.pendingRows[0]

@@ -1,5 +1,5 @@
-// Package resample puts a picture into a frame: scaled, cut and upright. It takes the picture
-// row by row, so that a decoder need not hold all of it.
+// Package resample scales, crops and rotates an image to produce a thumbnail. It accepts the image
+// row by row, so a decoder does not have to hold the whole image in memory.
 package resample
 
 import (
@@ -13,24 +13,26 @@ import (
 
 const jpegQuality = 80
 
-// Size is a frame, in pixels; both sides are above zero.
+// Size is the target size in pixels. Width and Height must be positive.
 type Size struct {
 	Width, Height int
-	// Crop fills the frame with the middle of the picture. Without, all of the picture fits into it.
+	// Crop fills the target size with the centre of the image. If it is false, the whole image is
+	// fitted into the target size.
 	Crop bool
 }
 
-// Scaler is a small picture in the making: three planes as a JPEG has them, Y, Cb and Cr.
-// It is grey where no rows were given.
+// Scaler builds a thumbnail as the three planes of a JPEG image: Y, Cb and Cr. Areas for which no
+// rows were written are grey.
 type Scaler struct {
 	orientation           Orientation
-	srcWidth, srcHeight   float64 // of the picture, as it is stored
-	cropWidth, cropHeight float64 // how much of them is shown, around the middle
+	srcWidth, srcHeight   float64 // size of the source image as stored
+	cropWidth, cropHeight float64 // size of the centred source area that is used
 	output                *image.YCbCr
 }
 
-// New returns the frame for a picture that is stored with a width and a height above zero.
-// One that is smaller than the frame is not enlarged: the frame shrinks, and keeps its shape.
+// New returns a Scaler for a source image with the given stored width and height, which must be
+// positive. An image that is smaller than the target size is not enlarged. Instead, the target
+// shrinks and keeps its aspect ratio.
 func New(width, height int, orientation Orientation, size Size) *Scaler {
 	if orientation.Transpose {
 		size.Width, size.Height = size.Height, size.Width
@@ -53,13 +55,13 @@ func New(width, height int, orientation Orientation, size Size) *Scaler {
 	return f
 }
 
-// ScaleFactor is the size of the small picture as a part of the large one's: 1 at most.
+// ScaleFactor returns the ratio of the thumbnail's size to the source size. It is at most 1.
 func (f *Scaler) ScaleFactor() float64 {
 	return min(1, max(float64(f.output.Rect.Dx())/f.cropWidth, float64(f.output.Rect.Dy())/f.cropHeight))
 }
 
-// NewPlaneScaler returns what takes the rows of Y (0), Cb (1) or Cr (2). The samples of that plane
-// are stepX and stepY pixels of the picture apart.
+// NewPlaneScaler returns the scaler that accepts the rows of one plane: Y (0), Cb (1) or Cr (2).
+// The samples of that plane are stepX and stepY source pixels apart.
 func (f *Scaler) NewPlaneScaler(i int, stepX, stepY float64) *PlaneScaler {
 	pix, w := planePixels(f.output, i)
 	xTaps := computeTaps(f.srcWidth/stepX, f.cropWidth/stepX, w)
@@ -67,7 +69,7 @@ func (f *Scaler) NewPlaneScaler(i int, stepX, stepY float64) *PlaneScaler {
 	return newPlaneScaler(pix, xTaps, yTaps)
 }
 
-// planePixels returns a plane without gaps between its rows, and its width.
+// planePixels returns plane i of img and its width. The rows of the plane have no padding.
 func planePixels(img *image.YCbCr, i int) (pix []byte, width int) {
 	if i == 0 {
 		return img.Y, img.YStride
@@ -75,10 +77,11 @@ func planePixels(img *image.YCbCr, i int) (pix []byte, width int) {
 	return [][]byte{img.Cb, img.Cr}[i-1], img.CStride
 }
 
-// EncodeJPEG returns the small picture, once: upright, in sRGB and without any metadata.
+// EncodeJPEG returns the thumbnail as an upright sRGB JPEG without metadata. It may be called only
+// once.
 func (f *Scaler) EncodeJPEG(from srgb.ColorSpace) []byte {
 	from.ConvertToSRGB(f.output)
 	var b bytes.Buffer
-	jpeg.Encode(&b, f.orientation.apply(f.output), &jpeg.Options{Quality: jpegQuality}) // into memory it never fails
+	jpeg.Encode(&b, f.orientation.apply(f.output), &jpeg.Options{Quality: jpegQuality}) // writing to a buffer never fails
 	return b.Bytes()
 }

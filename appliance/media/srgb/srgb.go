@@ -1,6 +1,6 @@
-// Package srgb brings the colours of a picture into those that a JPEG without a profile
-// has: sRGB, as Y, Cb and Cr of BT.601 in the full range. Phones take photos in wider colours,
-// and films with brighter lights; both look pale if that is left out.
+// Package srgb converts the colours of an image to the colour space of a JPEG without a profile:
+// sRGB, encoded as full-range BT.601 YCbCr. Phones take wide-gamut photos and high dynamic range
+// (HDR) videos, and both look washed out without this conversion.
 package srgb
 
 import (
@@ -10,7 +10,7 @@ import (
 	"math"
 )
 
-// Numbers of ITU-T H.273.
+// Code points defined by ITU-T H.273.
 const (
 	primaries2020 = 9
 	primariesP3   = 12
@@ -20,14 +20,15 @@ const (
 	matrix2020    = 9
 )
 
-// ColorSpace is what the samples of a picture mean. Zero is what those of a JPEG do, and so are
-// numbers that are not known here.
+// ColorSpace describes how the samples of an image are to be interpreted. The zero value is the
+// colour space of a plain JPEG. Unknown code points are treated like zero.
 type ColorSpace struct {
-	// Primaries, Transfer and Matrix are those of ITU-T H.273.
+	// Primaries, Transfer and Matrix are code points of ITU-T H.273.
 	Primaries, Transfer, Matrix int
-	// LimitedRange says that black is 16, and white 235.
+	// LimitedRange reports that black is 16 and white is 235.
 	LimitedRange bool
-	// ICCProfile is one of the ICC. Its primaries count before the others; its curves are taken for those of sRGB.
+	// ICCProfile is an optional ICC profile. Its primaries take precedence over the Primaries
+	// field. Its tone curves are assumed to be those of sRGB.
 	ICCProfile []byte
 }
 
@@ -39,13 +40,14 @@ func (m *matrix3x3) mulVector(a, b, c float32) (x, y, z float32) {
 	return m[0][0]*a + m[0][1]*b + m[0][2]*c, m[1][0]*a + m[1][1]*b + m[1][2]*c, m[2][0]*a + m[2][1]*b + m[2][2]*c
 }
 
-// gamutMatrix leads from the light of a picture's primaries to that of sRGB's.
+// gamutMatrix returns the matrix that converts linear light from the image's primaries to the sRGB
+// primaries.
 func (s ColorSpace) gamutMatrix() matrix3x3 {
 	if m, ok := gamutFromProfile(s.ICCProfile); ok {
 		return m
 	}
 	switch s.Primaries {
-	case primaries2020: // ITU-R BT.2407
+	case primaries2020: // from ITU-R BT.2407
 		return matrix3x3{{1.6605, -0.5876, -0.0728}, {-0.1246, 1.1329, -0.0083}, {-0.0182, -0.1006, 1.1187}}
 	case primariesP3:
 		return matrix3x3{{1.2249, -0.2249, 0}, {-0.0421, 1.0421, 0}, {-0.0196, -0.0786, 1.0982}}
@@ -53,9 +55,10 @@ func (s ColorSpace) gamutMatrix() matrix3x3 {
 	return identityMatrix()
 }
 
-// gamutFromProfile reads the three colorants of a profile (ICC.1, 7.3). Nearly those of sRGB are those of sRGB.
+// gamutFromProfile computes the gamut matrix from the three colorants of an ICC profile (ICC.1,
+// 7.3). It returns the identity if the colorants are close to those of sRGB.
 func gamutFromProfile(profile []byte) (m matrix3x3, ok bool) {
-	fromXYZ := matrix3x3{{3.1339, -1.6169, -0.4906}, {-0.9788, 1.9161, 0.0335}, {0.0719, -0.2290, 1.4052}} // under D50
+	fromXYZ := matrix3x3{{3.1339, -1.6169, -0.4906}, {-0.9788, 1.9161, 0.0335}, {0.0719, -0.2290, 1.4052}} // for the D50 white point
 	for i, name := range []string{"rXYZ", "gXYZ", "bXYZ"} {
 		b := findICCTag(profile, name)
 		if b == nil {
@@ -70,7 +73,8 @@ func gamutFromProfile(profile []byte) (m matrix3x3, ok bool) {
 	return m, true
 }
 
-// findICCTag returns the first 20 bytes of a profile's element, nil if there is none.
+// findICCTag returns the first 20 bytes of the named element of an ICC profile, or nil if there is
+// none.
 func findICCTag(profile []byte, name string) []byte {
 	if len(profile) < 132 {
 		return nil
@@ -83,7 +87,8 @@ func findICCTag(profile []byte, name string) []byte {
 	return nil
 }
 
-// yCbCrToRGBMatrix leads from Y, Cb and Cr, without their offsets, to red, green and blue from 0 to top.
+// yCbCrToRGBMatrix returns the matrix that converts Y, Cb and Cr, with their offsets removed, to
+// red, green and blue in the range from 0 to top.
 func (s ColorSpace) yCbCrToRGBMatrix(top float32) matrix3x3 {
 	var r, b float32 = 0.299, 0.114
 	switch s.Matrix {
@@ -101,7 +106,8 @@ func (s ColorSpace) yCbCrToRGBMatrix(top float32) matrix3x3 {
 
 func (s ColorSpace) isHDR() bool { return s.Transfer == transferHLG || s.Transfer == transferPQ }
 
-// linearize is how bright a value from 0 to 1 is; white paper has 1 (ITU-R BT.2100, BT.2408).
+// linearize converts a signal value between 0 and 1 to linear light, where reference white is 1
+// (ITU-R BT.2100, BT.2408).
 func (s ColorSpace) linearize(v float64) float64 {
 	switch {
 	case s.Transfer == transferPQ:
@@ -118,16 +124,16 @@ func (s ColorSpace) linearize(v float64) float64 {
 }
 
 const (
-	signalSteps = 1 << 10 // steps of the signal
-	linearSteps = 1 << 12 // steps of light, up to white
+	signalSteps = 1 << 10 // number of quantized signal values
+	linearSteps = 1 << 12 // number of linear light steps up to white
 )
 
-// converter has the tables for one space.
+// converter holds the matrices and lookup tables for converting from one colour space.
 type converter struct {
 	toRGB, toSRGBGamut matrix3x3
 	blackLevel         float32
 	linearTable        [signalSteps]float32
-	srgbTable          []uint8 // by light
+	srgbTable          []uint8 // sRGB value, indexed by linear light
 }
 
 func (s ColorSpace) newConverter() *converter {
@@ -144,7 +150,7 @@ func (s ColorSpace) newConverter() *converter {
 	for i := range c.srgbTable {
 		l := float64(i) / linearSteps
 		if s.isHDR() && l > 0.5 {
-			l = 1 - 0.25/l // comes ever nearer to white, without a bend where it begins
+			l = 1 - 0.25/l // tone mapping: approach white, starting without a kink
 		}
 		v := 12.92 * l
 		if l > 0.0031308 {
@@ -164,7 +170,8 @@ func (c *converter) convertPixel(y, cb, cr uint8) (_, _, _ uint8) {
 
 func clampIndex(v float32, n int) int { return min(max(int(v+0.5), 0), n-1) }
 
-// ConvertToSRGB changes the colours of a picture in 4:2:0 that begins at the origin.
+// ConvertToSRGB converts img in place from the colour space s to sRGB. The image must use 4:2:0
+// subsampling, and its bounds must start at the origin.
 func (s ColorSpace) ConvertToSRGB(img *image.YCbCr) {
 	if s.gamutMatrix() == identityMatrix() && s.yCbCrToRGBMatrix(1) == (ColorSpace{}).yCbCrToRGBMatrix(1) && !s.isHDR() {
 		return

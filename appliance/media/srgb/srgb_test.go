@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// buildICCProfile has these colorants, X, Y and Z of red, green and blue.
+// buildICCProfile builds an ICC profile with the given colorants: X, Y and Z for each of red, green
+// and blue.
 func buildICCProfile(xyz ...float64) []byte {
 	b := binary.BigEndian.AppendUint32(make([]byte, 128), 3)
 	for i, name := range []string{"rXYZ", "gXYZ", "bXYZ"} {

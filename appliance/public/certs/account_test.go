@@ -17,7 +17,8 @@ import (
 	"github.com/caddyserver/certmagic"
 )
 
-// Rule: a box that is out cannot use what the authority remembers of the circle's account.
+// TestRotateKeys_DeactivatesACMEAccount checks that rotating the keys deactivates the ACME account.
+// A box that was removed from the circle then cannot use the account's cached authorizations.
 func TestRotateKeys_DeactivatesACMEAccount(t *testing.T) {
 	var received atomic.Value
 	authority := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -25,7 +26,7 @@ func TestRotateKeys_DeactivatesACMEAccount(t *testing.T) {
 		w.Header().Set("Content-Type", "application/json")
 		var jws struct{ Payload string }
 		if r.URL.Path == "/account/1" && json.NewDecoder(r.Body).Decode(&jws) == nil {
-			payload, _ := base64.RawURLEncoding.DecodeString(jws.Payload) // a wrong one is found wrong
+			payload, _ := base64.RawURLEncoding.DecodeString(jws.Payload) // a bad payload fails the check below
 			received.Store(string(payload))
 		}
 		fmt.Fprintf(w, `{"newNonce": %[1]q, "newAccount": %[1]q, "newOrder": %[1]q}`, "https://"+r.Host+"/other")

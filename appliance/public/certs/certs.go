@@ -1,6 +1,9 @@
-// Package certs holds the certificates of the circle's public name, and of its sites' domains. They are obtained
-// by ACME and lie, with their keys, sealed in the circle shard: any box renews them
-// under a lease, any box serves them. A box that is apart goes on with those it has.
+// Package certs manages the TLS certificates for the circle's public domain and for the custom
+// domains of its sites. It obtains them from a certificate authority (CA) through ACME.
+//
+// The certificates and their keys are stored encrypted in the circle's shard, the Raft group that
+// holds the circle state. Any box can renew them while it holds a lease (a lock that expires), and
+// any box can serve them. A partitioned box keeps serving the certificates that it has.
 package certs
 
 import (
@@ -20,25 +23,28 @@ import (
 	"go.uber.org/zap"
 )
 
-// DNSChallengeProvider puts records by which an authority sees that a name is ours.
+// DNSChallengeProvider creates and deletes the DNS records that prove control of a domain to the CA
+// (the DNS-01 challenge).
 type DNSChallengeProvider interface {
 	libdns.RecordAppender
 	libdns.RecordDeleter
 }
 
-// Order says which certificates are wanted, and from whom.
+// Order specifies which certificates to obtain and from which CA.
 type Order struct {
 	Domain string
-	// DNSProvider proves the name by DNS, and all names below it; nil: by TLS-ALPN at our
-	// own door, the name alone.
+	// DNSProvider proves control of the domain and all its subdomains through DNS. If it is nil,
+	// the TLS-ALPN challenge on the circle's own HTTPS listener is used, and the certificate covers
+	// only the domain itself.
 	DNSProvider  DNSChallengeProvider
-	DirectoryURL string   // ACME directory; empty: Let's Encrypt
-	RootCAs      string   // PEM, of an authority of one's own; empty: the machine's
-	Email        string   // may be empty
-	Resolvers    []string // see whether proofs have arrived; empty: the machine's
-	// Fingerprint is any text that changes when the above does.
+	DirectoryURL string   // ACME directory URL; empty means Let's Encrypt
+	RootCAs      string   // PEM roots of a private CA; empty means the system roots
+	Email        string   // optional
+	Resolvers    []string // check DNS propagation; empty means the system resolvers
+	// Fingerprint is any string that changes whenever the fields above change.
 	Fingerprint string
-	// KeyGeneration is for Own: any text that changes when somebody outside knows the keys.
+	// KeyGeneration is used only by [CustomDomainCerts]. It is any string that changes whenever
+	// someone outside the circle may know the private keys.
 	KeyGeneration string
 }
 
@@ -49,30 +55,30 @@ func (o Order) hostNames() []string {
 	return []string{o.Domain, "*." + o.Domain}
 }
 
-// Config is what Certs stands on. Vault is needed.
+// Config configures a [Manager]. Vault is required.
 type Config struct {
 	Vault              Vault
-	RenewCheckInterval time.Duration // between two looks whether one must be renewed; 0: 10 minutes
-	Logger             *slog.Logger  // nil: none
+	RenewCheckInterval time.Duration // 0 means 10 minutes
+	Logger             *slog.Logger  // nil discards logs
 }
 
-// Manager obtains, renews and serves. It is safe for concurrent use.
+// Manager obtains, renews and serves certificates. It is safe for concurrent use.
 type Manager struct {
 	cfg           Config
 	log           *zap.Logger
 	storage       *vaultStorage
 	customDomains *CustomDomainCerts
 
-	mu           sync.Mutex // guards what follows
+	mu           sync.Mutex // guards the fields below
 	order        Order
-	magicConfig  *certmagic.Config // nil without an order
+	magicConfig  *certmagic.Config // nil if there is no order
 	cache        *certmagic.Cache
-	cancel       context.CancelFunc // of what obtains
-	lastErr      error              // the last one
-	failingSince time.Time          // of it
+	cancel       context.CancelFunc // stops the background work for the order
+	lastErr      error              // latest failure to obtain a certificate
+	failingSince time.Time          // when the failures began
 }
 
-// New returns Certs without an order.
+// New returns a Manager that has no order yet.
 func New(cfg Config) (*Manager, error) {
 	if cfg.Vault == nil {
 		return nil, errors.New("certs: vault is required")
@@ -86,8 +92,8 @@ func New(cfg Config) (*Manager, error) {
 	return &Manager{cfg: cfg, log: newZapLogger(cfg.Logger), storage: newVaultStorage(cfg.Vault), customDomains: &CustomDomainCerts{cfg: cfg, parsedCerts: map[string]*customCert{}}}, nil
 }
 
-// SetOrder has the certificates of an order obtained, renewed and served from now on; those
-// of an earlier one no more. An empty order ends all. ctx is the life of what it begins.
+// SetOrder starts obtaining, renewing and serving the certificates of o, and stops doing so for the
+// previous order. An empty order stops all management. The background work runs until ctx is done.
 func (c *Manager) SetOrder(ctx context.Context, o Order) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -114,7 +120,7 @@ func (c *Manager) SetOrder(ctx context.Context, o Order) error {
 	return nil
 }
 
-// stopLocked ends the order. mu is held.
+// stopLocked stops managing the current order. The caller must hold mu.
 func (c *Manager) stopLocked() {
 	if c.magicConfig == nil {
 		return
@@ -124,14 +130,15 @@ func (c *Manager) stopLocked() {
 	c.order, c.magicConfig, c.cache, c.lastErr = Order{}, nil, nil, nil
 }
 
-// Close ends all.
+// Close stops all background work.
 func (c *Manager) Close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.stopLocked()
 }
 
-// newMagicConfig makes what manages the certificates of an order.
+// newMagicConfig creates the certmagic configuration and cache that manage the certificates of an
+// order.
 func (c *Manager) newMagicConfig(o Order) (*certmagic.Config, *certmagic.Cache, error) {
 	var roots *x509.CertPool
 	if o.RootCAs != "" {
@@ -165,7 +172,7 @@ func (c *Manager) newMagicConfig(o Order) (*certmagic.Config, *certmagic.Cache, 
 	return magic, cache, nil
 }
 
-// handleEvent remembers what went wrong last.
+// handleEvent logs a certmagic event and records the latest failure.
 func (c *Manager) handleEvent(_ context.Context, event string, data map[string]any) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -184,7 +191,7 @@ func (c *Manager) handleEvent(_ context.Context, event string, data map[string]a
 	return nil
 }
 
-// TLSConfig is how connections for the public names are answered.
+// TLSConfig returns the TLS configuration for connections to the public host names.
 func (c *Manager) TLSConfig() *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1", "acme-tls/1"},
@@ -203,16 +210,17 @@ func (c *Manager) TLSConfig() *tls.Config {
 	}
 }
 
-// CertStatus is what this box has for a name.
+// CertStatus describes the certificate that this box has for a host name.
 type CertStatus struct {
-	Expires        time.Time // zero: no certificate
-	RenewalOverdue bool      // it should have been renewed some time ago
-	// LastErr says why none was obtained; nil: nothing went wrong, here.
+	Expires        time.Time // zero if there is no certificate
+	RenewalOverdue bool      // the renewal should have happened some time ago
+	// LastErr is the reason why a certificate could not be obtained. It is nil if no attempt on
+	// this box has failed.
 	LastErr      error
-	FailingSince time.Time // of Trouble
+	FailingSince time.Time // when the failures began
 }
 
-// Status tells of the certificate for a name.
+// Status returns the status of the certificate for a host name.
 func (c *Manager) Status(name string) (h CertStatus) {
 	c.mu.Lock()
 	cache, lastErr, failingSince := c.cache, c.lastErr, c.failingSince
@@ -226,11 +234,11 @@ func (c *Manager) Status(name string) (h CertStatus) {
 	for _, cert := range cache.AllMatchingCertificates(name) {
 		if leaf := cert.Leaf; leaf != nil && leaf.NotAfter.After(h.Expires) && slices.ContainsFunc(cert.Names, func(n string) bool { return certmagic.MatchWildcard(name, n) }) {
 			h.Expires = leaf.NotAfter
-			h.RenewalOverdue = time.Until(leaf.NotAfter) < leaf.NotAfter.Sub(leaf.NotBefore)/6 // it is renewed at a third
+			h.RenewalOverdue = time.Until(leaf.NotAfter) < leaf.NotAfter.Sub(leaf.NotBefore)/6 // renewal starts when a third of the lifetime is left
 		}
 	}
 	return h
 }
 
-// HasValidCert reports whether this box can answer for a name now.
+// HasValidCert reports whether this box has an unexpired certificate for the host name.
 func (c *Manager) HasValidCert(name string) bool { return time.Now().Before(c.Status(name).Expires) }

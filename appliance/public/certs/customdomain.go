@@ -16,7 +16,8 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 )
 
-// Where Own has its things in the vault. A hash of the domain follows the folders.
+// The names under which [CustomDomainCerts] stores its data in the vault. The entries in the two
+// directories are named by a hash of the domain.
 const (
 	customAccountEntry  = "own/account"
 	customCertsDir      = "own/cert"
@@ -28,30 +29,33 @@ func domainEntryName(folder, domain string) string {
 	return fmt.Sprintf("%s/%x", folder, sum[:16])
 }
 
-// CustomDomainCerts holds the certificates of the sites' own domains. It orders nothing by itself, and nothing
-// for a visitor: only Obtain does. It is safe for concurrent use.
+// CustomDomainCerts manages the certificates for the custom domains of sites. Only
+// [CustomDomainCerts.Obtain] orders a certificate. None is ordered in the background or in response
+// to a visitor's connection. It is safe for concurrent use.
 type CustomDomainCerts struct {
 	cfg Config
 
-	mu          sync.Mutex // guards parsed
+	mu          sync.Mutex // guards parsedCerts
 	parsedCerts map[string]*customCert
 }
 
-// customCert is a certificate and its key, in one entry of the vault: no box sees one without the other.
+// customCert is a certificate and its private key. They share one vault entry, so no box can see
+// one without the other.
 type customCert struct {
 	Domain        string `json:"domain"`
-	ChainPEM      string `json:"chain"` // PEM
-	KeyPEM        string `json:"key"`   // PEM
+	ChainPEM      string `json:"chain"`
+	KeyPEM        string `json:"key"`
 	KeyGeneration string `json:"era,omitempty"`
 
 	rawJSON []byte
 	keyPair tls.Certificate
 }
 
-// CustomDomains returns those of the circle.
+// CustomDomains returns the manager for the certificates of custom domains.
 func (c *Manager) CustomDomains() *CustomDomainCerts { return c.customDomains }
 
-// loadCert returns an entry, nil when there is none that this box can use.
+// loadCert returns the certificate in a vault entry, or nil if the entry is missing or this box
+// cannot use it.
 func (o *CustomDomainCerts) loadCert(name string) *customCert {
 	raw, err := o.cfg.Vault.Get(name)
 	o.mu.Lock()
@@ -71,12 +75,13 @@ func (o *CustomDomainCerts) loadCert(name string) *customCert {
 	return c
 }
 
-// CertInfo tells of the certificate of a domain.
+// CertInfo describes the certificate of a custom domain.
 type CertInfo struct {
 	Domain string
-	// Expires is zero when there is none. It is to be renewed from Due on.
+	// Expires is zero if there is no certificate. RenewAt is the time from which the certificate
+	// should be renewed.
 	Expires, RenewAt time.Time
-	KeyGeneration    string // of the Order by which it came
+	KeyGeneration    string // from the Order that obtained the certificate
 }
 
 func (c *customCert) info() CertInfo {
@@ -87,14 +92,14 @@ func (c *customCert) info() CertInfo {
 	return CertInfo{c.Domain, leaf.NotAfter, leaf.NotAfter.Add(-leaf.NotAfter.Sub(leaf.NotBefore) / 3), c.KeyGeneration}
 }
 
-// CertInfo tells of that of one domain.
+// CertInfo describes the certificate of one domain.
 func (o *CustomDomainCerts) CertInfo(domain string) CertInfo {
 	return o.loadCert(domainEntryName(customCertsDir, domain)).info()
 }
 
-// ListCerts tells of all.
+// ListCerts describes all stored certificates.
 func (o *CustomDomainCerts) ListCerts() (list []CertInfo) {
-	names, _ := o.cfg.Vault.Names(customCertsDir) // a vault that cannot be read has none
+	names, _ := o.cfg.Vault.Names(customCertsDir) // treat an unreadable vault as empty
 	for _, name := range names {
 		if c := o.loadCert(name); c != nil {
 			list = append(list, c.info())
@@ -103,13 +108,15 @@ func (o *CustomDomainCerts) ListCerts() (list []CertInfo) {
 	return list
 }
 
-// HasChallenge reports whether this box has what an authority looks for at a domain just now.
+// HasChallenge reports whether this box currently has the response to an ACME challenge for the
+// domain.
 func (o *CustomDomainCerts) HasChallenge(domain string) bool {
 	_, _, err := o.cfg.Vault.Stat(domainEntryName(customChallengesDir, domain))
 	return err == nil
 }
 
-// getCertificate returns what a client gets; nil: it asks for no own domain.
+// getCertificate returns the certificate for a TLS handshake. It returns nil if the client does not
+// ask for a custom domain that has a valid certificate or a pending challenge.
 func (o *CustomDomainCerts) getCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	domain := strings.ToLower(strings.TrimSuffix(hello.ServerName, "."))
 	if !slices.Equal(hello.SupportedProtos, []string{acmez.ACMETLS1Protocol}) {
@@ -125,10 +132,12 @@ func (o *CustomDomainCerts) getCertificate(hello *tls.ClientHelloInfo) (*tls.Cer
 	return acmez.TLSALPN01ChallengeCert(acme.Challenge{Identifier: acme.Identifier{Type: "dns", Value: domain}, KeyAuthorization: string(keyAuth)})
 }
 
-// vaultALPNSolver lays the answer to a challenge (RFC 8737) into the vault: the authority may come to any house.
+// vaultALPNSolver stores the response to a TLS-ALPN challenge (RFC 8737) in the vault, because the
+// CA may connect to any house.
 type vaultALPNSolver struct{ vault Vault }
 
-// challengePropagationDelay is how long the boxes may take to hear of a proof. A door tries the next if one has not.
+// challengePropagationDelay is the time allowed for a challenge response to replicate to the other
+// boxes. If a box does not have the response yet, the ingress proxy tries the next box.
 const challengePropagationDelay = 2 * time.Second
 
 // Present implements acmez.Solver.
@@ -144,7 +153,8 @@ func (p vaultALPNSolver) Present(ctx context.Context, c acme.Challenge) error {
 	}
 }
 
-// CleanUp implements acmez.Solver. It takes along what a box left that burnt while it ordered.
+// CleanUp implements acmez.Solver. It deletes all challenge responses, including those left by a
+// box that was lost during an order.
 func (p vaultALPNSolver) CleanUp(ctx context.Context, _ acme.Challenge) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), challengePropagationDelay)
 	defer cancel()

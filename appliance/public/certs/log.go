@@ -8,9 +8,11 @@ import (
 	"go.uber.org/zap/zapcore"
 )
 
-// newZapLogger has what certmagic logs told at a level below ours: it speaks to operators.
+// newZapLogger returns a zap logger for certmagic that forwards to log at debug level. Certmagic's
+// messages are useful only to operators.
 func newZapLogger(log *slog.Logger) *zap.Logger { return zap.New(slogCore{log: log}) }
 
+// slogCore adapts a slog.Logger to the zapcore.Core interface.
 type slogCore struct {
 	log    *slog.Logger
 	fields []zapcore.Field
@@ -33,7 +35,7 @@ func (c slogCore) Check(e zapcore.Entry, to *zapcore.CheckedEntry) *zapcore.Chec
 	return to
 }
 
-// Write tells the operator who asked for such things.
+// Write logs the entry at debug level.
 func (c slogCore) Write(e zapcore.Entry, fields []zapcore.Field) error {
 	enc := zapcore.NewMapObjectEncoder()
 	for _, f := range append(c.fields[:len(c.fields):len(c.fields)], fields...) {

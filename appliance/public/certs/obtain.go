@@ -24,11 +24,11 @@ import (
 
 const obtainTimeout = 2 * time.Minute
 
-// storedAccount is the account by which own domains are ordered.
+// storedAccount is the stored form of the ACME account that orders certificates for custom domains.
 type storedAccount struct {
 	DirectoryURL  string `json:"authority"`
 	AccountURL    string `json:"location"`
-	KeyPEM        string `json:"key"` // PEM
+	KeyPEM        string `json:"key"` // PEM encoding
 	KeyGeneration string `json:"era,omitempty"`
 }
 
@@ -36,7 +36,7 @@ func (o *CustomDomainCerts) newACMEClient(order Order) *acmez.Client {
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: &tls.Config{}, DisableKeepAlives: true}
 	if order.RootCAs != "" {
 		transport.TLSClientConfig.RootCAs = x509.NewCertPool()
-		transport.TLSClientConfig.RootCAs.AppendCertsFromPEM([]byte(order.RootCAs)) // without any, no authority is believed
+		transport.TLSClientConfig.RootCAs.AppendCertsFromPEM([]byte(order.RootCAs)) // if none parses, no CA is trusted
 	}
 	return &acmez.Client{
 		Client: &acme.Client{
@@ -47,8 +47,9 @@ func (o *CustomDomainCerts) newACMEClient(order Order) *acmez.Client {
 	}
 }
 
-// Obtain orders a certificate with a fresh key for the Domain of an order, and gives it to all boxes. One box at a time
-// may call it. What it replaces is revoked if that is of another Era.
+// Obtain orders a certificate with a new key for order.Domain and stores it in the vault for all
+// boxes. Only one box at a time may call it. The previous certificate is revoked if it belongs to a
+// different KeyGeneration.
 func (o *CustomDomainCerts) Obtain(ctx context.Context, order Order) error {
 	ctx, cancel := context.WithTimeout(ctx, obtainTimeout)
 	defer cancel()
@@ -78,7 +79,7 @@ func (o *CustomDomainCerts) orderCertificate(ctx context.Context, order Order) (
 	}
 	chains, err := client.ObtainCertificateForSANs(ctx, account, key, []string{order.Domain})
 	if p, ok := errors.AsType[acme.Problem](err); ok && (p.Type == acme.ProblemTypeAccountDoesNotExist || p.Type == acme.ProblemTypeUnauthorized && p.Status == http.StatusUnauthorized) {
-		err = errors.Join(err, o.cfg.Vault.Delete(ctx, customAccountEntry)) // the next order makes another
+		err = errors.Join(err, o.cfg.Vault.Delete(ctx, customAccountEntry)) // the next order creates a new account
 	}
 	if err != nil {
 		return c, err
@@ -105,7 +106,7 @@ func (o *CustomDomainCerts) putJSON(ctx context.Context, name string, v any) err
 	return o.cfg.Vault.Put(ctx, name, raw)
 }
 
-// loadOrCreateAccount returns the one that is kept, or makes one.
+// loadOrCreateAccount returns the stored ACME account, or registers a new one.
 func (o *CustomDomainCerts) loadOrCreateAccount(ctx context.Context, client *acmez.Client, order Order) (acme.Account, error) {
 	account, err := o.loadAccount(ctx, order)
 	if err != nil || account.Location != "" {
@@ -125,7 +126,9 @@ func (o *CustomDomainCerts) loadOrCreateAccount(ctx context.Context, client *acm
 	return account, o.putJSON(ctx, customAccountEntry, storedAccount{order.DirectoryURL, account.Location, string(keyPEM), order.KeyGeneration})
 }
 
-// loadAccount is zero when none is good for an order. One of another Era is closed: see deactivateAccounts for why.
+// loadAccount returns the stored ACME account, or the zero value if no stored account fits the
+// order. An account of a different KeyGeneration is deactivated; [Manager.deactivateAccounts]
+// explains why.
 func (o *CustomDomainCerts) loadAccount(ctx context.Context, order Order) (acme.Account, error) {
 	var stored storedAccount
 	raw, err := o.cfg.Vault.Get(customAccountEntry)
@@ -150,18 +153,20 @@ func (o *CustomDomainCerts) loadAccount(ctx context.Context, order Order) (acme.
 	return acme.Account{}, o.cfg.Vault.Delete(ctx, customAccountEntry)
 }
 
-// revokeIfCompromised has the authority withdraw a certificate of another Era, by its own key.
+// revokeIfCompromised revokes the certificate if it belongs to a different KeyGeneration than the
+// order. The request is signed with the certificate's own key.
 func (o *CustomDomainCerts) revokeIfCompromised(ctx context.Context, order Order, c *customCert) {
 	if c == nil || c.KeyGeneration == order.KeyGeneration {
 		return
 	}
-	key, _ := c.keyPair.PrivateKey.(crypto.Signer) // all keys of package tls are
+	key, _ := c.keyPair.PrivateKey.(crypto.Signer) // every private key from package tls is a Signer
 	if err := o.newACMEClient(order).RevokeCertificate(ctx, acme.Account{}, c.keyPair.Leaf, key, acme.ReasonKeyCompromise); err != nil {
 		o.cfg.Logger.Warn("old certificate not revoked", "name", c.Domain, "err", err)
 	}
 }
 
-// DeleteCert forgets the certificate for the Domain of an order. If it is of another Era, it is revoked, and the account closed.
+// DeleteCert deletes the certificate for order.Domain. If the certificate belongs to a different
+// KeyGeneration, it is revoked and the account is deactivated.
 func (o *CustomDomainCerts) DeleteCert(ctx context.Context, order Order) error {
 	ctx, cancel := context.WithTimeout(ctx, obtainTimeout)
 	defer cancel()

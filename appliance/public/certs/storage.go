@@ -14,7 +14,7 @@ import (
 	"redhen/appliance/account/vault"
 )
 
-// Vault is where certificates and keys lie; *vault.Vault is one.
+// Vault is the encrypted store that holds certificates and keys. [vault.Vault] implements it.
 type Vault interface {
 	Get(name string) ([]byte, error)
 	Put(ctx context.Context, name string, value []byte) error
@@ -27,7 +27,7 @@ type Vault interface {
 
 var _ Vault = (*vault.Vault)(nil)
 
-// vaultStorage is certmagic's storage in the vault.
+// vaultStorage implements certmagic.Storage on top of the vault.
 type vaultStorage struct {
 	vault Vault
 
@@ -50,7 +50,7 @@ func vaultName(key string) string {
 	return storagePrefix + "/" + key
 }
 
-// leaseName makes a name of the vault of the name of a lock, which may hold a "*".
+// leaseName converts a certmagic lock name, which may contain "*", to a valid vault name.
 func leaseName(lock string) string { return vaultName(certmagic.StorageKeys.Safe(lock)) }
 
 func (s *vaultStorage) Lock(ctx context.Context, name string) error {
@@ -95,7 +95,8 @@ func (s *vaultStorage) Exists(_ context.Context, key string) bool {
 	return err == nil && len(names) > 0
 }
 
-// List returns keys; without recursive those directly below, folders among them.
+// List returns the keys under dir, including directories. If recursive is false, it returns only
+// the direct children.
 func (s *vaultStorage) List(_ context.Context, dir string, recursive bool) ([]string, error) {
 	names, err := s.vault.Names(vaultName(dir))
 	if err != nil {

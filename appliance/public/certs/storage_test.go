@@ -19,7 +19,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// memVault is a vault in memory. Leases it has none.
+// memVault is an in-memory vault. It does not support leases.
 type memVault struct {
 	mu      sync.Mutex
 	entries map[string][]byte
@@ -78,7 +78,8 @@ func (s *memVault) AcquireLease(context.Context, string) (*vault.Lease, error) {
 
 func (s *memVault) CircleChanged() <-chan struct{} { return make(chan struct{}) }
 
-// What certmagic relies on (its storage.go).
+// TestVaultStorage_MeetsCertmagicContract checks the behaviour that certmagic relies on, as
+// documented in its storage.go.
 func TestVaultStorage_MeetsCertmagicContract(t *testing.T) {
 	s := newVaultStorage(&memVault{entries: map[string][]byte{}})
 	ctx := t.Context()

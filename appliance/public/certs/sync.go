@@ -11,7 +11,8 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 )
 
-// Run takes over what other boxes obtained, as soon as it is here, until ctx ends.
+// Run loads the certificates that other boxes obtain, as soon as they are replicated to this box.
+// It returns when ctx is done.
 func (c *Manager) Run(ctx context.Context) error {
 	for {
 		changed := c.cfg.Vault.CircleChanged()
@@ -21,7 +22,7 @@ func (c *Manager) Run(ctx context.Context) error {
 			return nil
 		case <-changed:
 		}
-		select { // news come in swarms
+		select { // changes come in bursts, so wait before reloading
 		case <-ctx.Done():
 			return nil
 		case <-time.After(time.Second):
@@ -29,7 +30,7 @@ func (c *Manager) Run(ctx context.Context) error {
 	}
 }
 
-// reloadFromStorage serves what is stored instead of what was.
+// reloadFromStorage replaces the cached certificates with the stored ones wherever they differ.
 func (c *Manager) reloadFromStorage(ctx context.Context) {
 	c.mu.Lock()
 	magic, cache, names := c.magicConfig, c.cache, c.order.hostNames()
@@ -67,12 +68,14 @@ func (c *Manager) reloadFromStorage(ctx context.Context) {
 	}
 }
 
-// storedCert is a stored certificate.
+// storedCert is a certificate as it is stored in the vault.
 type storedCert struct {
 	chainPEM []byte
-	leafDER  []byte // DER
+	leafDER  []byte // DER encoding
 }
 
+// loadStoredCert returns the stored certificate for a host name, or nil if there is none or its
+// files are incomplete.
 func (c *Manager) loadStoredCert(ctx context.Context, magic *certmagic.Config, name string) *storedCert {
 	issuer := magic.Issuers[0].IssuerKey()
 	raw, err := c.storage.Load(ctx, certmagic.StorageKeys.SiteCert(issuer, name))
@@ -81,7 +84,7 @@ func (c *Manager) loadStoredCert(ctx context.Context, magic *certmagic.Config, n
 	}
 	if !c.storage.Exists(ctx, certmagic.StorageKeys.SitePrivateKey(issuer, name)) ||
 		!c.storage.Exists(ctx, certmagic.StorageKeys.SiteMeta(issuer, name)) {
-		return nil // it is just being written
+		return nil // the certificate is still being written
 	}
 	block, _ := pem.Decode(raw)
 	if block == nil {
@@ -90,8 +93,9 @@ func (c *Manager) loadStoredCert(ctx context.Context, magic *certmagic.Config, n
 	return &storedCert{raw, block.Bytes}
 }
 
-// RotateKeys gives up the certificates and their keys, since somebody else may have them,
-// and obtains fresh ones with fresh keys. Visitors get the old ones until then. The account at the authority goes, too.
+// RotateKeys obtains new certificates with new keys and revokes the old ones, because someone else
+// may have the keys. Visitors are served the old certificates until the new ones arrive. The ACME
+// account is deactivated too.
 func (c *Manager) RotateKeys(ctx context.Context) error {
 	c.mu.Lock()
 	magic, names := c.magicConfig, c.order.hostNames()
@@ -103,7 +107,7 @@ func (c *Manager) RotateKeys(ctx context.Context) error {
 	for _, name := range names {
 		old := c.loadStoredCert(ctx, magic, name)
 		if old == nil {
-			continue // it is being obtained
+			continue // the certificate is still being obtained
 		}
 		if err := magic.RenewCertSync(ctx, name, true); err != nil {
 			errs = errors.Join(errs, err)

@@ -20,8 +20,8 @@ const (
 	maxResponseSize     = 256 << 10
 )
 
-// desecProvider speaks with desec.io (https://desec.readthedocs.io). Addresses are set
-// here and not by libdns/desec, which lets none change faster than once an hour.
+// desecProvider is a client for the desec.io API (https://desec.readthedocs.io). It sets address
+// records itself, because libdns/desec does not let a record change faster than once an hour.
 type desecProvider struct {
 	zone, token, baseURL string
 }
@@ -31,6 +31,7 @@ type desecDomain struct {
 	MinimumTTL int    `json:"minimum_ttl,omitempty"`
 }
 
+// desecRRSet is a resource record set (RRset) in the desec.io API.
 type desecRRSet struct {
 	Subname string   `json:"subname"`
 	Type    string   `json:"type"`
@@ -38,14 +39,14 @@ type desecRRSet struct {
 	Records []string `json:"records"`
 }
 
-// Prepare looks whether the account has the zone, and takes it when it has not.
+// Prepare checks that the account has the zone, and creates the zone if it does not.
 func (d *desecProvider) Prepare(ctx context.Context, s *Settings) error {
 	var got desecDomain
 	code, err := d.doJSON(ctx, "GET", "/domains/"+url.PathEscape(d.zone)+"/", nil, &got)
 	if err == nil && code == http.StatusNotFound {
 		code, err = d.doJSON(ctx, "POST", "/domains/", desecDomain{Name: d.zone}, &got)
 		switch {
-		case errors.Is(err, ErrTokenRejected): // it was good for looking
+		case errors.Is(err, ErrTokenRejected): // the token was accepted for reading
 			err = fmt.Errorf("%w: %w", ErrCreateNotPermitted, err)
 		case err == nil && code != http.StatusCreated:
 			err = fmt.Errorf("%w: answer %d", ErrDomainUnavailable, code)
@@ -61,8 +62,8 @@ func (d *desecProvider) Prepare(ctx context.Context, s *Settings) error {
 	return nil
 }
 
-// SetAddresses compares first and writes only what is otherwise: desec.io counts writes, 300 a
-// day for a name, and hardly counts looks.
+// SetAddresses reads the current records and writes only those that differ. desec.io allows 300
+// writes per day for a domain, but hardly limits reads.
 func (d *desecProvider) SetAddresses(ctx context.Context, hosts []HostRecord, ttl time.Duration) error {
 	current, err := d.fetchAddressSets(ctx)
 	if err != nil {
@@ -86,7 +87,7 @@ func (d *desecProvider) SetAddresses(ctx context.Context, hosts []HostRecord, tt
 	return err
 }
 
-// rrSetsForHost are the two sets of addresses of a host; an empty one is to go.
+// rrSetsForHost returns the A and AAAA record sets of a host. Writing an empty set deletes it.
 func rrSetsForHost(h HostRecord, subname string, ttl time.Duration) []desecRRSet {
 	v4 := desecRRSet{subname, "A", int(ttl / time.Second), []string{}}
 	v6 := desecRRSet{subname, "AAAA", v4.TTL, []string{}}
@@ -100,10 +101,11 @@ func rrSetsForHost(h HostRecord, subname string, ttl time.Duration) []desecRRSet
 	return []desecRRSet{v4, v6}
 }
 
-// key is what tells a set from the others of a zone.
+// key returns the subname and type, which identify the set within its zone.
 func (s desecRRSet) key() [2]string { return [2]string{s.Subname, s.Type} }
 
-// equal reports whether two sets say the same; sets without records are no sets.
+// equal reports whether two sets have the same records and TTL. A set without records is equivalent
+// to a missing set.
 func (s desecRRSet) equal(t desecRRSet) bool {
 	if len(s.Records) == 0 || len(t.Records) == 0 {
 		return len(s.Records) == len(t.Records)
@@ -111,7 +113,7 @@ func (s desecRRSet) equal(t desecRRSet) bool {
 	return s.TTL == t.TTL && slices.Equal(slices.Sorted(slices.Values(s.Records)), slices.Sorted(slices.Values(t.Records)))
 }
 
-// fetchAddressSets are the addresses that the zone has now.
+// fetchAddressSets returns the current A and AAAA record sets of the zone.
 func (d *desecProvider) fetchAddressSets(ctx context.Context) (map[[2]string]desecRRSet, error) {
 	all := map[[2]string]desecRRSet{}
 	for _, kind := range []string{"A", "AAAA"} {
@@ -130,7 +132,8 @@ func (d *desecProvider) fetchAddressSets(ctx context.Context) (map[[2]string]des
 	return all, nil
 }
 
-// parseRetryAfter reads how long to wait: at least a minute, at most a day.
+// parseRetryAfter parses a Retry-After header and clamps the result to between one minute and one
+// day. It returns one hour if the header is invalid.
 func parseRetryAfter(header string) time.Duration {
 	n, err := strconv.Atoi(header)
 	if err != nil {
@@ -139,8 +142,9 @@ func parseRetryAfter(header string) time.Duration {
 	return min(max(time.Duration(n)*time.Second, time.Minute), 24*time.Hour)
 }
 
-// doJSON sends a request and reads the answer into out, when it says yes; answers that say
-// what we may not do are errors.
+// doJSON sends a request and decodes a successful response into out. Authorization failures and
+// rate limiting are returned as errors. Any other failure status is returned only as the status
+// code.
 func (d *desecProvider) doJSON(ctx context.Context, method, path string, in, out any) (code int, err error) {
 	code, body, err := d.doRequest(ctx, method, path, in)
 	if err != nil || out == nil || code >= 300 {
@@ -152,7 +156,8 @@ func (d *desecProvider) doJSON(ctx context.Context, method, path string, in, out
 	return code, nil
 }
 
-// doRequest is ask for those who want to read refusals, too.
+// doRequest is like doJSON but returns the raw body, so that the caller can also read error
+// responses.
 func (d *desecProvider) doRequest(ctx context.Context, method, path string, in any) (code int, respBody []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, desecRequestTimeout)
 	defer cancel()

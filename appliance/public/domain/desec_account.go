@@ -8,21 +8,22 @@ import (
 	"net/http"
 )
 
-// Captcha shows letters that a person reads before desec.io gives them an account.
+// Captcha is the CAPTCHA image that a user must solve before desec.io creates an account.
 type Captcha struct {
 	ID  string `json:"id"`
 	PNG []byte `json:"challenge"`
 }
 
-// desecAccountClient is one at desec.io, for which nobody has to see a token: the box registers it
-// and makes the token itself (https://desec.readthedocs.io/en/latest/auth/account.html).
+// desecAccountClient is a client for the account API of desec.io
+// (https://desec.readthedocs.io/en/latest/auth/account.html). The box registers the account and
+// creates the token itself, so the user never has to handle a token.
 type desecAccountClient struct{ baseURL string }
 
 func (a desecAccountClient) withToken(token string) *desecProvider {
 	return &desecProvider{token: token, baseURL: a.baseURL}
 }
 
-// fetchCaptcha asks for letters to read; they are good once, for a day.
+// fetchCaptcha requests a CAPTCHA. It can be used once and is valid for a day.
 func (a desecAccountClient) fetchCaptcha(ctx context.Context) (p Captcha, err error) {
 	code, err := a.withToken("").doJSON(ctx, "POST", "/captcha/", nil, &p)
 	if err == nil && (code >= 300 || p.ID == "" || len(p.PNG) == 0) {
@@ -44,15 +45,15 @@ type captchaSolution struct {
 	Solution string `json:"solution"`
 }
 
-// register asks for an account with a name. It begins when its person opens the link in a
-// mail; who has an account already gets no mail, and desec.io does not tell. Its errors are
-// a *SettingError for what can be corrected.
+// register requests a new account together with a domain. The account becomes active when the user
+// opens the link in the confirmation email. A user who already has an account gets no email, and
+// desec.io does not report that. The error is a *SettingError if the user can correct the input.
 func (a desecAccountClient) register(ctx context.Context, r registrationRequest) error {
 	code, body, err := a.withToken("").doRequest(ctx, "POST", "/auth/", r)
 	if err != nil || code < 300 {
 		return err
 	}
-	var fieldErrors map[string]json.RawMessage // by field
+	var fieldErrors map[string]json.RawMessage // error messages by field name
 	if code != http.StatusBadRequest || json.Unmarshal(body, &fieldErrors) != nil {
 		return fmt.Errorf("domain: desec.io answered %d", code)
 	}
@@ -64,9 +65,9 @@ func (a desecAccountClient) register(ctx context.Context, r registrationRequest)
 	return fmt.Errorf("domain: desec.io refused: %s", body)
 }
 
-// createToken logs in and makes a token that writes where names lead. Its errors wrap ErrTokenRejected
-// while the account has not begun, or the password is wrong; errTwoFactorRequired when the account
-// asks for more than a password.
+// createToken logs in and creates a token that can write DNS records. The error wraps
+// [ErrTokenRejected] if the account is not active yet or the password is wrong. It is
+// [errTwoFactorRequired] if the account requires a second factor.
 func (a desecAccountClient) createToken(ctx context.Context, email, password string) (string, error) {
 	var login, created struct {
 		Token string `json:"token"`
@@ -79,7 +80,7 @@ func (a desecAccountClient) createToken(ctx context.Context, email, password str
 		return "", err
 	}
 	session := a.withToken(login.Token)
-	defer session.doJSON(context.WithoutCancel(ctx), "POST", "/auth/logout/", nil, nil) // it ends after an hour anyway
+	defer session.doJSON(context.WithoutCancel(ctx), "POST", "/auth/logout/", nil, nil) // on failure, the login expires after an hour anyway
 	code, err = session.doJSON(ctx, "POST", "/auth/tokens/", map[string]any{"name": "redhen", "perm_create_domain": true}, &created)
 	switch {
 	case errors.Is(err, ErrTokenRejected):

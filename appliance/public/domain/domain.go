@@ -1,8 +1,11 @@
-// Package domain keeps the public name of a circle pointing at its houses. One box at a
-// time, the leader of the circle's own records, knocks at the addresses where houses
-// may be reached from outside, and writes those that answer into the name server: for
-// the name itself, for one name per house, and for all others below it, which are the sites'. Any box that is left can go on, since
-// the settings lie sealed with all of them.
+// Package domain keeps the DNS records of a circle's public domain pointing at its houses (dynamic
+// DNS).
+//
+// One box at a time, the Raft leader of the circle state, probes the addresses at which the houses
+// may be reachable from the internet. It publishes the addresses that respond through the DNS
+// provider. There are records for the domain itself, for one subdomain per house, and for a
+// wildcard that covers the subdomains of sites. Any surviving box can take over this job, because
+// every box stores the settings in encrypted form.
 package domain
 
 import (
@@ -24,68 +27,74 @@ import (
 	"redhen/provision/roster"
 )
 
-// Config is what a Domain stands on. The functions of the first group are needed.
+// Config configures a [Manager]. The fields in the first group are required.
 type Config struct {
 	Self   ident.BoxID
 	Vault  Vault
 	Roster func() *roster.State
-	// IsLeader tells whether this box leads the circle's own records; some: somebody does.
+	// IsLeader reports whether this box is the leader of the circle state, and whether there is a
+	// leader at all.
 	IsLeader func(ctx context.Context) (isLeader, hasLeader bool)
-	// PeerLinks is how this box reaches the others.
+	// PeerLinks returns the state of this box's connections to the other boxes.
 	PeerLinks func() []p2p.Link
-	// BoxAddrs are the addresses where a box may be, from anywhere or not.
+	// BoxAddrs returns the known addresses of a box, both public and private.
 	BoxAddrs func(ident.BoxID) []netip.AddrPort
-	// OpenStream opens a stream to another box, to have it knock.
+	// OpenStream opens a stream to another box in order to request a probe.
 	OpenStream func(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error)
-	// Probe finds out whether a box's public door answers at an address.
+	// Probe returns nil if the public listener of the box responds at the address.
 	Probe func(ctx context.Context, at netip.AddrPort, box ident.BoxID) error
 
-	// SitesEnabled reports whether the circle can have sites, and Site whether one has a name, or ever had it; nil: no.
+	// SitesEnabled reports whether the circle can have sites. IsSiteName reports whether a site
+	// has, or ever had, the name. If either is nil, both are treated as returning false.
 	SitesEnabled func() bool
 	IsSiteName   func(name string) bool
-	// IsTrafficExhausted reports whether a box has sent visitors all that it gives for now; nil: none has.
+	// IsTrafficExhausted reports whether a box has used up its current traffic allowance for
+	// visitors. If it is nil, no box has.
 	IsTrafficExhausted func(ident.BoxID) bool
-	// Relays are rented relays that bring visitors; nil: none.
+	// Relays returns the rented relays that forward visitors to the circle. If it is nil, there are
+	// none.
 	Relays func() []addrbook.RentedRelay
-	// LookupIP asks for the addresses of a name; nil: the machine's resolver.
+	// LookupIP resolves a host name. If it is nil, the system resolver is used.
 	LookupIP    func(ctx context.Context, name string) ([]netip.Addr, error)
-	NewProvider func(Settings) DNSProvider // nil: NewProvider
-	// SignupFile keeps a free name that this box has asked for; empty: it asks for none.
+	NewProvider func(Settings) DNSProvider // nil means NewProvider
+	// SignupFile is the path of the file that stores this box's pending signup for a free domain.
+	// It is empty if the box does not sign up for domains.
 	SignupFile string
-	DeSECURL   string // of desec.io; empty: its own
+	DeSECURL   string // empty means the official API
 
-	HTTPSPort     uint16           // of the public doors; 0: 443
-	CheckInterval time.Duration    // between two looks; 0: 20 s
-	Now           func() time.Time // nil: time.Now
-	Logger        *slog.Logger     // nil: none
+	HTTPSPort     uint16           // of the public listeners; 0 means 443
+	CheckInterval time.Duration    // 0 means 20 seconds
+	Now           func() time.Time // nil means time.Now
+	Logger        *slog.Logger     // nil discards logs
 }
 
-// Manager keeps the name. It is safe for concurrent use.
+// Manager maintains the circle's public domain. It is safe for concurrent use.
 type Manager struct {
 	cfg        Config
 	peerProbes probeLimiter
 
-	mu            sync.Mutex // guards what follows
+	mu            sync.Mutex // guards the fields below
 	probeFailures map[endpoint]int
 	lastUpdate    dnsUpdate
 	lastFailure   updateFailure
 
-	lastSignupPoll time.Time // of Run alone
+	lastSignupPoll time.Time // used only by Run
 }
 
-// endpoint is an address where a box may have its public door.
+// endpoint is an IP address at which the public listener of a box may be reachable.
 type endpoint struct {
 	box ident.BoxID
 	ip  netip.Addr
 }
 
+// dnsUpdate is the last successful DNS update.
 type dnsUpdate struct {
 	hosts     []HostRecord
 	settings  Settings
 	updatedAt time.Time
 }
 
-// New returns a Domain. It looks after the name only while Run does.
+// New returns a Manager. It maintains the DNS records only while [Manager.Run] is running.
 func New(cfg Config) (*Manager, error) {
 	if cfg.Self == "" || cfg.Vault == nil || cfg.Roster == nil || cfg.IsLeader == nil || cfg.PeerLinks == nil || cfg.BoxAddrs == nil || cfg.OpenStream == nil || cfg.Probe == nil {
 		return nil, errors.New("domain: incomplete config")
@@ -125,7 +134,8 @@ func New(cfg Config) (*Manager, error) {
 	return &Manager{cfg: cfg, probeFailures: map[endpoint]int{}}, nil
 }
 
-// Name is the circle's public name, empty when it has none, or this box cannot know it yet.
+// Name returns the circle's public domain. It returns "" if the circle has none, or if this box
+// cannot read the settings yet.
 func (d *Manager) Name() string {
 	s, ok, err := d.Settings()
 	if err != nil || !ok {
@@ -134,15 +144,16 @@ func (d *Manager) Name() string {
 	return s.Domain
 }
 
-// HostNames are all names by which the pages may be asked for from outside: the circle's, those
-// of its houses, and the other names by which the houses answer.
+// HostNames returns all host names at which the web UI may be requested from the internet: the
+// circle's domain, the name of each house, and the aliases of the houses.
 func (d *Manager) HostNames() []string {
 	primary, aliases := d.primaryAndAliasNames()
 	names := append(primary, aliases...)
 	return names[:min(len(names), relayauth.MaxHostnames)]
 }
 
-// PrimaryHostNames are the names to tell people: the circle's, and one of each house.
+// PrimaryHostNames returns the host names to show to users: the circle's domain and one name for
+// each house.
 func (d *Manager) PrimaryHostNames() []string {
 	primary, _ := d.primaryAndAliasNames()
 	return primary
@@ -167,8 +178,9 @@ func (d *Manager) primaryAndAliasNames() (primary, aliases []string) {
 	return append([]string{name}, primary...), aliases
 }
 
-// BoxesForHost are the boxes that a name asks for first, none for the circle's own name;
-// known: the name is one of ours.
+// BoxesForHost returns the boxes that are preferred for a host name. There are none for the
+// circle's domain itself. The result known reports whether the name belongs to the circle or to one
+// of its houses.
 func (d *Manager) BoxesForHost(name string) (boxes []ident.BoxID, known bool) {
 	circleDomain := d.Name()
 	if circleDomain == "" {
@@ -190,27 +202,27 @@ func (d *Manager) BoxesForHost(name string) (boxes []ident.BoxID, known bool) {
 	return nil, false
 }
 
-// Problem says what keeps the name from leading home.
+// Problem identifies what prevents the domain from pointing at the circle.
 type Problem string
 
-// The troubles; they are stored and never change.
+// The problem codes. The values are stored and must never change.
 const (
 	NoProblem                Problem = ""
-	ProblemTokenRejected     Problem = "token"     // the provider refuses our token
-	ProblemUpdateFailed      Problem = "server"    // the provider cannot be reached, or fails
-	ProblemNoHouseReachable  Problem = "nobody"    // no house is reached from outside
-	ProblemResolvesElsewhere Problem = "elsewhere" // the name leads somewhere else
-	ProblemTokenStolen       Problem = "stolen"    // a box that was stolen knew the token
+	ProblemTokenRejected     Problem = "token"     // the provider rejects the token
+	ProblemUpdateFailed      Problem = "server"    // the provider is unreachable or fails
+	ProblemNoHouseReachable  Problem = "nobody"    // no house is reachable from the internet
+	ProblemResolvesElsewhere Problem = "elsewhere" // the domain resolves to other addresses
+	ProblemTokenStolen       Problem = "stolen"    // a stolen box knew the token
 )
 
-// StatusReport is what the box that looks after the name found last.
+// StatusReport is the latest result of the box that maintains the domain.
 type StatusReport struct {
 	Problem    Problem     `json:"trouble,omitempty"`
-	Since      int64       `json:"since"` // Unix milliseconds
+	Since      int64       `json:"since"` // in Unix milliseconds
 	ReportedBy ident.BoxID `json:"by"`
 }
 
-// LatestReport returns what was found last, zero when nothing was.
+// LatestReport returns the latest report, or the zero value if there is none.
 func (d *Manager) LatestReport() (r StatusReport) {
 	raw, err := d.cfg.Vault.Get(reportVaultEntry)
 	if err != nil || json.Unmarshal(raw, &r) != nil {
@@ -219,7 +231,7 @@ func (d *Manager) LatestReport() (r StatusReport) {
 	return r
 }
 
-// publishReport tells all boxes of a change.
+// publishReport stores a new report for all boxes if the problem has changed.
 func (d *Manager) publishReport(ctx context.Context, t Problem) {
 	if previous := d.LatestReport(); previous.Since != 0 && previous.Problem == t {
 		return

@@ -25,7 +25,7 @@ import (
 	"redhen/provision/roster"
 )
 
-// memVault is a vault in memory that all boxes share.
+// memVault is an in-memory vault that all boxes share.
 type memVault struct {
 	mu      sync.Mutex
 	entries map[string][]byte
@@ -63,7 +63,7 @@ func (s *memVault) CircleChanged() <-chan struct{} {
 	return s.changed
 }
 
-// testEnv is a circle of three houses as seen from the first.
+// testEnv is a circle of three houses, as seen from the first box.
 type testEnv struct {
 	t      *testing.T
 	vault  *memVault
@@ -78,7 +78,7 @@ type testEnv struct {
 	reachable      map[netip.Addr]bool
 	lookupResult   []netip.Addr
 	updates        [][]HostRecord
-	updateAttempts int // to write
+	updateAttempts int // number of attempted DNS updates
 	providerErr    error
 }
 
@@ -142,7 +142,7 @@ func (w *testEnv) probe(_ context.Context, at netip.AddrPort, _ ident.BoxID) err
 	return nil
 }
 
-// openStream brings a question to another box, which sees the same world.
+// openStream connects to the probe handler of another box that shares the same test environment.
 func (w *testEnv) openStream(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -178,7 +178,7 @@ func (w *testEnv) newManager(self ident.BoxID) *Manager {
 	return d
 }
 
-// fakeProvider is a provider that remembers what it was told.
+// fakeProvider is a DNS provider that records the updates that it receives.
 type fakeProvider testEnv
 
 func (p *fakeProvider) Prepare(context.Context, *Settings) error { return p.providerErr }
@@ -201,7 +201,7 @@ func (w *testEnv) setDomain() {
 	}
 }
 
-// runFor lets the first box look after the name for a while.
+// runFor runs d for the given duration.
 func (w *testEnv) runFor(d *Manager, duration time.Duration) {
 	ctx, cancel := context.WithTimeout(w.t.Context(), duration)
 	defer cancel()
@@ -221,7 +221,8 @@ func addrComparer() cmp.Option {
 	return cmp.Comparer(func(a, b netip.Addr) bool { return a == b })
 }
 
-// A fire: the name leads to the houses that are left, within a minute.
+// TestManager_PublishesReachableHouses checks that the records point at the reachable houses.
+// Within a minute after a house is lost, they point only at the remaining ones.
 func TestManager_PublishesReachableHouses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestEnv(t)
@@ -247,8 +248,8 @@ func TestManager_PublishesReachableHouses(t *testing.T) {
 	})
 }
 
-// A house that is called otherwise has its new name in the world, and keeps the old one until
-// it had several others.
+// TestManager_FollowsHouseRename checks that a renamed house gets a record for its new name. The
+// old name keeps working until the house has been renamed several more times.
 func TestManager_FollowsHouseRename(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestEnv(t)
@@ -287,7 +288,8 @@ func TestManager_FollowsHouseRename(t *testing.T) {
 	})
 }
 
-// Rule: one knock in vain does not move the name of a house that is in reach.
+// TestManager_ToleratesOneFailedProbe checks that a single failed probe does not remove the address
+// of a house that is still connected.
 func TestManager_ToleratesOneFailedProbe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestEnv(t)
@@ -322,7 +324,7 @@ func TestManager_OnlyResponsibleBoxUpdates(t *testing.T) {
 		if len(w.updates) != 0 {
 			t.Error("a box wrote that does not lead")
 		}
-		// Two houses burn, nobody leads: whoever is left writes.
+		// Two houses are lost and there is no leader, so the remaining box updates the records.
 		w.hasLeader = false
 		for _, b := range w.boxes[1:] {
 			w.linkStates[b] = p2p.LinkDown
@@ -355,7 +357,7 @@ func TestManager_ReportsProblems(t *testing.T) {
 		w.providerErr = ErrTokenRejected
 		expect(ProblemTokenRejected)
 		w.providerErr = errors.New("no route")
-		time.Sleep(maxRetryDelay) // what failed is tried again
+		time.Sleep(maxRetryDelay) // wait for the retry
 		expect(ProblemUpdateFailed)
 		w.providerErr = nil
 		time.Sleep(maxRetryDelay)
@@ -365,8 +367,8 @@ func TestManager_ReportsProblems(t *testing.T) {
 	})
 }
 
-// Rule: after a theft the keepers are asked for another token, until they give one: the
-// box that is gone knew the old one.
+// TestManager_ReportsStolenToken checks that after a theft the problem is reported until a keeper
+// sets a new token, because the stolen box knew the old one.
 func TestManager_ReportsStolenToken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestEnv(t)
@@ -466,7 +468,8 @@ func TestProbe_AllowsOnlyAnnouncedPublicAddresses(t *testing.T) {
 	}
 }
 
-// desec.io as its documentation has it: a free name is taken, addresses are replaced.
+// TestDeSECProvider_CreatesZoneAndSetsAddresses tests against a fake that follows the desec.io
+// documentation. A free domain is registered, and its addresses are replaced.
 func TestDeSECProvider_CreatesZoneAndSetsAddresses(t *testing.T) {
 	var requests []string
 	var sets []desecRRSet
@@ -522,7 +525,8 @@ func TestDeSECProvider_CreatesZoneAndSetsAddresses(t *testing.T) {
 	}
 }
 
-// A signed update says all at once, and a wrong key is told from a lost server.
+// TestRFC2136Provider_SendsSignedUpdate checks that all changes are sent in one signed update, and
+// that a wrong key is distinguished from an unreachable server.
 func TestRFC2136Provider_SendsSignedUpdate(t *testing.T) {
 	const secret = "a2V5a2V5a2V5a2V5a2V5a2V5a2V5a2V5"
 	got := make(chan *dns.Msg, 1)
@@ -541,7 +545,7 @@ func TestRFC2136Provider_SendsSignedUpdate(t *testing.T) {
 		}
 		w.WriteMsg(m)
 	})}
-	go srv.ActivateAndServe() // ends with Shutdown
+	go srv.ActivateAndServe() // stopped by Shutdown
 	defer srv.Shutdown()
 	s := Settings{Domain: "hens.example.org", Provider: ProviderRFC2136, NameServer: l.Addr().String(), TSIGKeyName: "k", TSIGSecret: secret}
 	s.normalize()

@@ -17,14 +17,14 @@ import (
 )
 
 const (
-	checkTimeout          = 30 * time.Second // one look, with all knocks
-	recordRefreshInterval = 10 * time.Minute // also when nothing changed: somebody may have meddled
-	maxProbeFailures      = 2                // knocks in vain, of a house that is in reach otherwise
+	checkTimeout          = 30 * time.Second // for one check, including all probes
+	recordRefreshInterval = 10 * time.Minute // even without changes, in case someone edited the records
+	maxProbeFailures      = 2                // consecutive failures that drop a box that is still connected
 	maxAddrsPerBox        = 8
-	maxRetryDelay         = time.Hour // between two tries that fail
+	maxRetryDelay         = time.Hour // between two failed updates
 )
 
-// Run looks after the name until ctx ends.
+// Run maintains the DNS records and completes a pending signup, until ctx is done.
 func (d *Manager) Run(ctx context.Context) error {
 	for {
 		changed := d.cfg.Vault.CircleChanged()
@@ -36,7 +36,7 @@ func (d *Manager) Run(ctx context.Context) error {
 			t.Stop()
 			return nil
 		case <-t.C:
-		case <-changed: // settings, houses; not at once: news come in swarms
+		case <-changed: // settings or houses changed; wait, because changes come in bursts
 			select {
 			case <-ctx.Done():
 			case <-time.After(min(2*time.Second, d.cfg.CheckInterval)):
@@ -46,6 +46,8 @@ func (d *Manager) Run(ctx context.Context) error {
 	}
 }
 
+// checkAndUpdate probes all endpoints, updates the DNS records and publishes the result, if this
+// box is responsible for the domain.
 func (d *Manager) checkAndUpdate(ctx context.Context) {
 	s, ok, err := d.Settings()
 	if err != nil || !ok || !d.isResponsible(ctx) {
@@ -59,7 +61,7 @@ func (d *Manager) checkAndUpdate(ctx context.Context) {
 	t := NoProblem
 	switch {
 	case len(hosts[0].Addrs) == 0:
-		t = ProblemNoHouseReachable // what the name server has may be right again soon
+		t = ProblemNoHouseReachable // keep the old records, which may be right again soon
 	default:
 		t = d.updateRecords(ctx, s, hosts)
 	}
@@ -74,8 +76,9 @@ func (d *Manager) checkAndUpdate(ctx context.Context) {
 	}
 }
 
-// isResponsible reports whether this box looks after the name: the leader, or while there is
-// none the first of the boxes that reach each other. One that is out leaves it to those who stay.
+// isResponsible reports whether this box should maintain the domain. That is the job of the leader.
+// While there is no leader, it is the job of the box with the lowest ID among those that are
+// connected to each other. A box that is no longer a member of the circle is never responsible.
 func (d *Manager) isResponsible(ctx context.Context) bool {
 	if !d.cfg.Roster().IsActive(d.cfg.Self) {
 		return false
@@ -92,7 +95,8 @@ func (d *Manager) isResponsible(ctx context.Context) bool {
 	return true
 }
 
-// resetHistory drops what was written, so that the next turn begins with writing.
+// resetHistory clears the update and probe history, so that this box starts with a DNS update the
+// next time it is responsible.
 func (d *Manager) resetHistory() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -100,8 +104,9 @@ func (d *Manager) resetHistory() {
 	clear(d.probeFailures)
 }
 
-// candidateAddrs are the addresses where a box may have its public door: those that the
-// whole internet can reach. In a circle on one machine loopback is the internet.
+// candidateAddrs returns the addresses at which the public listener of a box may be reachable,
+// which are its globally routable addresses. Loopback addresses count too, so that a circle can run
+// on a single machine.
 func (d *Manager) candidateAddrs(box ident.BoxID) (list []netip.Addr) {
 	for _, a := range d.cfg.BoxAddrs(box) {
 		ip := a.Addr().Unmap().WithZone("")
@@ -112,7 +117,8 @@ func (d *Manager) candidateAddrs(box ident.BoxID) (list []netip.Addr) {
 	return list
 }
 
-// findReachableAddrs knocks everywhere.
+// findReachableAddrs probes the candidate addresses of all boxes and relays, and returns those that
+// count as reachable.
 func (d *Manager) findReachableAddrs(ctx context.Context) map[ident.BoxID][]netip.Addr {
 	var endpoints []endpoint
 	for _, b := range d.cfg.Roster().Members() {
@@ -138,7 +144,8 @@ func (d *Manager) findReachableAddrs(ctx context.Context) map[ident.BoxID][]neti
 	return found
 }
 
-// recordProbeResult lets a house that is in reach fail once.
+// recordProbeResult records the result of a probe and reports whether the endpoint still counts as
+// reachable. It tolerates one failed probe if the box is still connected to this one.
 func (d *Manager) recordProbeResult(target endpoint, reachable bool) bool {
 	linked := target.box == d.cfg.Self
 	for _, l := range d.cfg.PeerLinks() {
@@ -159,7 +166,8 @@ func (d *Manager) recordProbeResult(target endpoint, reachable bool) bool {
 	return false
 }
 
-// probeEndpoint knocks from here, unless it is here, and from some other houses.
+// probeEndpoint probes an endpoint from this box, unless the endpoint is this box's own. If that
+// does not succeed, it asks up to three other boxes to probe the endpoint.
 func (d *Manager) probeEndpoint(ctx context.Context, target endpoint) bool {
 	at := netip.AddrPortFrom(target.ip, d.cfg.HTTPSPort)
 	if target.box != d.cfg.Self && d.cfg.Probe(ctx, at, target.box) == nil {
@@ -180,12 +188,13 @@ func (d *Manager) probeEndpoint(ctx context.Context, target endpoint) bool {
 		}
 		asked++
 	}
-	// Nobody else can tell: knock at our own door, from inside.
+	// If no other box could run the probe, probe this box's own listener from inside its network.
 	return asked == 0 && target.box == d.cfg.Self && d.cfg.Probe(ctx, at, target.box) == nil
 }
 
-// desiredHosts are the names and the addresses that they should have, the circle's first.
-// A house that is not reached from outside has the addresses of all that are.
+// desiredHosts returns the host names and the addresses that they should have. The circle's domain
+// comes first. A house that is not reachable from the internet gets the addresses of all houses
+// that are.
 func (d *Manager) desiredHosts(s Settings, reachable map[ident.BoxID][]netip.Addr) []HostRecord {
 	var all []netip.Addr
 	for _, addrs := range reachable {
@@ -210,7 +219,7 @@ func (d *Manager) desiredHosts(s Settings, reachable map[ident.BoxID][]netip.Add
 	for _, label := range localname.LabelsFor(r).DepartedHouseLabels() {
 		hosts = append(hosts, HostRecord{Name: label + "." + s.Domain})
 	}
-	for _, h := range r.Houses() { // what a house has left to a site: its records would stand before the wildcard
+	for _, h := range r.Houses() { // delete labels that a house gave up to a site; they would override the wildcard
 		for _, label := range localname.LabelsFor(r).HouseLabels(h.ID) {
 			if !slices.Contains(labels[h.ID], label) {
 				hosts = append(hosts, HostRecord{Name: label + "." + s.Domain})
@@ -224,7 +233,9 @@ func (d *Manager) desiredHosts(s Settings, reachable map[ident.BoxID][]netip.Add
 	return hosts
 }
 
-// wildcardAddrs leaves out the doors of houses that rest, while there are others: what a door passes on takes its line, too.
+// wildcardAddrs returns the addresses for the wildcard record. It omits the boxes that have used up
+// their traffic allowance, unless no others remain. Even a box that only forwards a connection uses
+// its house's uplink.
 func (d *Manager) wildcardAddrs(reachable map[ident.BoxID][]netip.Addr, all []netip.Addr) (list []netip.Addr) {
 	for box, addrs := range reachable {
 		if !d.cfg.IsTrafficExhausted(box) {
@@ -243,8 +254,8 @@ func sortedUniqueAddrs(list []netip.Addr) []netip.Addr {
 	return slices.Compact(list)
 }
 
-// updateRecords has the provider point the names, when something changed. What failed is tried
-// again after a while, which grows; other settings are tried at once.
+// updateRecords updates the records at the provider if something has changed. A failed update is
+// retried with exponential backoff. Changed settings are tried immediately.
 func (d *Manager) updateRecords(ctx context.Context, s Settings, hosts []HostRecord) Problem {
 	d.mu.Lock()
 	last, failed := d.lastUpdate, d.lastFailure
@@ -269,15 +280,17 @@ func (d *Manager) updateRecords(ctx context.Context, s Settings, hosts []HostRec
 	return NoProblem
 }
 
-// updateFailure is a write that did not succeed.
+// updateFailure describes a failed DNS update.
 type updateFailure struct {
 	settings   Settings
-	retryDelay time.Duration // before the next try
-	retryAt    time.Time     // of that try
+	retryDelay time.Duration // delay before the next attempt
+	retryAt    time.Time     // time of the next attempt
 	problem    Problem
 }
 
-// recordFailure notes a failure; right: what the provider has was right when it was last asked.
+// recordFailure records a failed update, schedules the retry and returns the problem to report. The
+// parameter upToDate says that the last successful update already wrote the same records. Rate
+// limiting is not a problem in that case.
 func (d *Manager) recordFailure(err error, s Settings, upToDate bool) Problem {
 	f := updateFailure{settings: s, problem: ProblemUpdateFailed}
 	if errors.Is(err, ErrTokenRejected) {
@@ -297,8 +310,8 @@ func (d *Manager) recordFailure(err error, s Settings, upToDate bool) Problem {
 	return f.problem
 }
 
-// obsoleteHosts are names that were pointed last and are none any more, since their house is
-// called otherwise; without addresses, so that the provider forgets them.
+// obsoleteHosts returns the hosts that were in the last update but no longer exist, because their
+// house was renamed. They have no addresses, so the provider deletes their records.
 func obsoleteHosts(last dnsUpdate, s Settings, hosts []HostRecord) (list []HostRecord) {
 	for _, old := range last.hosts {
 		if last.settings.Domain == s.Domain && !slices.ContainsFunc(hosts, func(h HostRecord) bool { return h.Name == old.Name }) {
@@ -308,7 +321,8 @@ func obsoleteHosts(last dnsUpdate, s Settings, hosts []HostRecord) (list []HostR
 	return list
 }
 
-// isCompromisedSince reports whether a box was stolen, or has parted, that knew what was set at the time.
+// isCompromisedSince reports whether a box was stolen or split off from the circle after the given
+// time in Unix milliseconds. Such a box knows the credentials that were set at that time.
 func (d *Manager) isCompromisedSince(ms int64) bool {
 	for _, b := range d.cfg.Roster().Boxes() {
 		if b.Status.IsLockedOut() && b.Until > ms {
@@ -318,11 +332,12 @@ func (d *Manager) isCompromisedSince(ms int64) bool {
 	return false
 }
 
-// resolvesElsewhere reports whether the name has addresses, and none of them is ours.
+// resolvesElsewhere reports whether the domain resolves to none of the circle's addresses. A failed
+// lookup counts only if the records are managed manually.
 func (d *Manager) resolvesElsewhere(ctx context.Context, s Settings, ours []netip.Addr) bool {
 	got, err := d.cfg.LookupIP(ctx, s.Domain)
 	if err != nil && s.Provider != ProviderManual {
-		return false // this box has no resolver, or records are new
+		return false // this box has no resolver, or the records are new
 	}
 	for _, a := range got {
 		if slices.Contains(ours, a.Unmap()) {

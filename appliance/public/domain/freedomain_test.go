@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// fakeDeSEC plays desec.io as its documentation describes it: one account, which begins when
-// its mail is opened.
+// fakeDeSEC imitates desec.io as its documentation describes it. It has one account, which becomes
+// active when its email address is confirmed.
 type fakeDeSEC struct {
 	confirmed, requiresTwoFactor bool
 	email, password              string
@@ -23,7 +23,7 @@ type fakeDeSEC struct {
 	loginCount                   int
 	writeCount, readCount        int
 	rrSets                       []desecRRSet
-	retryAfterHeader             string // Retry-After of its next answers; empty: it answers
+	retryAfterHeader             string // if set, every request gets a 429 with this Retry-After
 }
 
 func (o *fakeDeSEC) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -38,7 +38,7 @@ func (o *fakeDeSEC) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		Email, Password, Domain string
 		Captcha                 captchaSolution
 	}
-	json.Unmarshal(body, &in) // a list is none of these
+	json.Unmarshal(body, &in) // fails for a JSON array, which has none of these fields
 	token := strings.TrimPrefix(r.Header.Get("Authorization"), "Token ")
 	switch r.Method + " " + r.URL.Path {
 	case "POST /captcha/":
@@ -96,8 +96,9 @@ func (w *testEnv) newSignupManager(api string) *Manager {
 	return d
 }
 
-// Rule: a free name needs a mail address, a look at a picture and one press in a mail.
-// Nobody sees a token, and a box that restarts in between goes on.
+// TestSignup_CompletesAfterConfirmation checks that getting a free domain takes only an email
+// address, a CAPTCHA and a click on the confirmation link. The user never sees a token, and the
+// signup survives a restart of the box.
 func TestSignup_CompletesAfterConfirmation(t *testing.T) {
 	o := &fakeDeSEC{}
 	srv := httptest.NewServer(o)
@@ -133,7 +134,7 @@ func TestSignup_CompletesAfterConfirmation(t *testing.T) {
 		t.Errorf("set before the mail was opened, or %d log-ins", o.loginCount)
 	}
 	o.confirmed = true
-	restarted := w.newManager(w.boxes[0]) // the box restarted
+	restarted := w.newManager(w.boxes[0]) // simulates a restart
 	restarted.cfg.DeSECURL, restarted.cfg.SignupFile = srv.URL, d.cfg.SignupFile
 	restarted.pollSignup(t.Context())
 	s, set, err := restarted.Settings()
@@ -145,10 +146,11 @@ func TestSignup_CompletesAfterConfirmation(t *testing.T) {
 	}
 }
 
-// Rule: a mail that nobody opens is said, and desec.io is left alone.
+// TestSignup_ExpiresWithoutConfirmation checks that an unconfirmed signup is reported as expired,
+// and that desec.io is no longer polled for it.
 func TestSignup_ExpiresWithoutConfirmation(t *testing.T) {
 	w := newTestEnv(t)
-	d := w.newSignupManager("http://127.0.0.1:1") // nobody is asked any more
+	d := w.newSignupManager("http://127.0.0.1:1") // must never be contacted
 	if err := d.saveSignup(&PendingSignup{Domain: "hens.dedyn.io", Email: "a@b.c", StartedAt: time.Now().Add(-signupLinkLifetime - time.Minute)}); err != nil {
 		t.Fatal(err)
 	}
@@ -166,8 +168,8 @@ func TestSignup_ExpiresWithoutConfirmation(t *testing.T) {
 	}
 }
 
-// Rule: an account that somebody has does as well; one that asks for more than a password
-// is said to.
+// TestUseExistingAccount_CreatesToken checks that an existing account can be used, and that an
+// account with two-factor authentication gets a specific error.
 func TestUseExistingAccount_CreatesToken(t *testing.T) {
 	o := &fakeDeSEC{confirmed: true, email: "anna@example.org", password: "w", domains: []string{"hens.dedyn.io"}}
 	srv := httptest.NewServer(o)
@@ -190,7 +192,8 @@ func TestUseExistingAccount_CreatesToken(t *testing.T) {
 	}
 }
 
-// Rule: desec.io takes 300 writes a day; what is right there already is not written again.
+// TestDeSECProvider_SkipsUnchangedRecords checks that records that are already correct are not
+// written again, because desec.io allows only 300 writes per day.
 func TestDeSECProvider_SkipsUnchangedRecords(t *testing.T) {
 	o := &fakeDeSEC{domains: []string{"hens.dedyn.io"}}
 	srv := httptest.NewServer(o)
@@ -212,8 +215,8 @@ func TestDeSECProvider_SkipsUnchangedRecords(t *testing.T) {
 	}
 }
 
-// Rule: a provider that refuses is not asked every twenty seconds, and one that says how long
-// it wants to be left alone is.
+// TestManager_BacksOffAfterFailures checks that a failing provider is not retried every 20 seconds,
+// and that a delay that the provider requests is respected.
 func TestManager_BacksOffAfterFailures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestEnv(t)

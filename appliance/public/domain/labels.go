@@ -9,8 +9,10 @@ import (
 	"redhen/provision/roster"
 )
 
-// houseLabels returns those of each house below the circle's name, its own first. A name that a site has, or ever had,
-// is never one of the pages: browsers keep what a site has left under it. The house has "-house" behind it then.
+// houseLabels returns the DNS labels of each house under the circle's domain, with the primary
+// label first. A label that a site has, or ever had, is never used for the web UI, because browsers
+// keep the data that the site stored under that origin. The house then gets the label with "-house"
+// appended.
 func (d *Manager) houseLabels(r *roster.State) map[ident.HouseID][]string {
 	all, byHouse := localname.LabelsFor(r), map[ident.HouseID][]string{}
 	var assigned []string
@@ -26,7 +28,8 @@ func (d *Manager) houseLabels(r *roster.State) map[ident.HouseID][]string {
 	return byHouse
 }
 
-// HasWildcard reports whether all names below the circle's lead to it, and have its certificate.
+// HasWildcard reports whether all subdomains of the circle's domain resolve to the circle and are
+// covered by its certificate.
 func (d *Manager) HasWildcard() bool {
 	s, ok, err := d.Settings()
 	return err == nil && ok && d.usesWildcard(s)
@@ -36,7 +39,8 @@ func (d *Manager) usesWildcard(s Settings) bool {
 	return s.Provider != ProviderManual && d.cfg.SitesEnabled()
 }
 
-// SiteLabel returns the label of a name right below the circle's that is no house's, while it is Wild. A site may have it.
+// SiteLabel returns the label of host if host is a direct subdomain of the circle's domain that a
+// site may use. That requires a wildcard record, and the label must not belong to a house.
 func (d *Manager) SiteLabel(host string) (label string, ok bool) {
 	s, set, err := d.Settings()
 	label, ok = strings.CutSuffix(host, "."+s.Domain)

@@ -10,7 +10,8 @@ import (
 	"redhen/provision/ident"
 )
 
-// Rule: all other names lead to the circle once it can have sites, and a house gives way to a site of its name.
+// TestManager_PublishesWildcardAndYieldsLabelsToSites checks that a wildcard record is published
+// once the circle can have sites, and that a house gives up its label to a site of the same name.
 func TestManager_PublishesWildcardAndYieldsLabelsToSites(t *testing.T) {
 	w := newTestEnv(t)
 	d, level2 := w.newManager(w.boxes[0]), false

@@ -13,29 +13,33 @@ import (
 	"redhen/provision/wire"
 )
 
-// ProbeProtocol is that by which boxes ask others to knock from where they are.
+// ProbeProtocol is the stream protocol by which a box asks a peer to probe a public address from
+// the peer's own network.
 const ProbeProtocol = "/redhen/knock/1"
 
 const (
 	probeRequestTimeout = 8 * time.Second
-	maxConcurrentProbes = 8 // knocks for others at a time
+	maxConcurrentProbes = 8 // concurrent probes on behalf of other boxes
 )
 
+// probeRequest asks a peer whether the public listener of Box is reachable at IP.
 type probeRequest struct {
 	Box ident.BoxID `cbor:"1,keyasint"`
-	IP  string      `cbor:"2,keyasint"` // an address, without port
+	IP  string      `cbor:"2,keyasint"` // without a port
 }
 
 type probeResponse struct {
 	Reachable bool `cbor:"1,keyasint"`
 }
 
-// probeLimiter bounds what others can make us do at a time.
+// probeLimiter limits the number of probes that other boxes can make this box run concurrently.
 type probeLimiter struct {
 	mu     sync.Mutex
 	active int
 }
 
+// tryAdd adds n, which may be negative, to the number of active probes. It returns false and
+// changes nothing if that would exceed the limit.
 func (s *probeLimiter) tryAdd(n int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -46,7 +50,8 @@ func (s *probeLimiter) tryAdd(n int) bool {
 	return true
 }
 
-// requestProbe has another box knock.
+// requestProbe asks the box member to probe an endpoint, and reports whether the endpoint is
+// reachable from there.
 func (d *Manager) requestProbe(ctx context.Context, member ident.BoxID, target endpoint) (reachable bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, probeRequestTimeout)
 	defer cancel()
@@ -66,8 +71,9 @@ func (d *Manager) requestProbe(ctx context.Context, member ident.BoxID, target e
 	return resp.Reachable, nil
 }
 
-// HandleProbeRequest knocks for another box: only at addresses that the box in question itself has
-// told, or at a relay that we know, and only at the port of public doors.
+// HandleProbeRequest serves a probe request from another box. It probes only the port of the public
+// listeners, and only at addresses that the target box itself has announced or that belong to a
+// known relay.
 func (d *Manager) HandleProbeRequest(ctx context.Context, _ ident.BoxID, s p2p.Stream) {
 	s.SetDeadline(time.Now().Add(probeRequestTimeout))
 	var q probeRequest

@@ -16,46 +16,52 @@ import (
 )
 
 var (
-	// ErrTokenRejected says that the provider refuses our token or key.
+	// ErrTokenRejected means that the provider rejects the token or key.
 	ErrTokenRejected = errors.New("domain: the provider refuses the token")
-	// ErrDomainUnavailable says that the provider does not give us the name.
+	// ErrDomainUnavailable means that the provider does not grant the domain to this account.
 	ErrDomainUnavailable = errors.New("domain: the name is not to be had")
-	// ErrCreateNotPermitted says that our token may look after names, and take no new one.
+	// ErrCreateNotPermitted means that the token may manage existing domains but may not create a
+	// new one.
 	ErrCreateNotPermitted = errors.New("domain: the token may take no name")
 )
 
-// RateLimitError says that the provider wants to hear nothing more for a while.
+// RateLimitError means that the provider has asked for a pause before the next request.
 type RateLimitError struct{ RetryAfter time.Duration }
 
-// Error tells how long.
+// Error returns a message that includes the requested delay.
 func (e *RateLimitError) Error() string {
 	return fmt.Sprintf("domain: the provider wants to be left alone for %v", e.RetryAfter)
 }
 
-// HostRecord is a name and all its addresses; without any it has none.
+// HostRecord is a host name with all of its addresses. An empty Addrs means that the name has no
+// address records.
 type HostRecord struct {
-	Name  string // full, without the dot at the end
+	Name  string // fully qualified, without the trailing dot
 	Addrs []netip.Addr
 }
 
-// DNSProvider keeps the records of a name.
+// DNSProvider manages the DNS records of a domain.
 type DNSProvider interface {
-	// Prepare asks whether the provider takes our word for the name, and takes the name
-	// where it is given away. It fills in what the provider prescribes.
+	// Prepare checks that the provider accepts the credentials for the domain, and registers the
+	// domain if the provider offers it for free. It fills in the settings that the provider
+	// dictates.
 	Prepare(ctx context.Context, s *Settings) error
-	// SetAddresses replaces all addresses of the hosts. The errors wrap ErrTokenRejected, or are of the way there.
+	// SetAddresses replaces all address records of the hosts. An error either wraps
+	// [ErrTokenRejected] or describes a failure to communicate with the provider.
 	SetAddresses(ctx context.Context, hosts []HostRecord, ttl time.Duration) error
-	// ChallengeProvider puts records by which an authority sees that the name is ours; nil: it cannot.
+	// ChallengeProvider returns the client that creates the records for ACME DNS-01 challenges. It
+	// returns nil if the provider cannot do that.
 	ChallengeProvider() DNSChallengeProvider
 }
 
-// DNSChallengeProvider is what package certs needs of a provider.
+// DNSChallengeProvider is the part of a DNS provider that package certs needs for DNS-01
+// challenges.
 type DNSChallengeProvider interface {
 	libdns.RecordAppender
 	libdns.RecordDeleter
 }
 
-// NewProvider returns the provider that settings name.
+// NewProvider returns the provider that the settings select.
 func NewProvider(s Settings) DNSProvider {
 	switch s.Provider {
 	case ProviderDeSEC:
@@ -66,16 +72,18 @@ func NewProvider(s Settings) DNSProvider {
 	return manualProvider{}
 }
 
+// manualProvider is the provider for records that are managed manually. Its methods do nothing.
 type manualProvider struct{}
 
 func (manualProvider) Prepare(context.Context, *Settings) error                        { return nil }
 func (manualProvider) SetAddresses(context.Context, []HostRecord, time.Duration) error { return nil }
 func (manualProvider) ChallengeProvider() DNSChallengeProvider                         { return nil }
 
-// rfc2136Provider is a name server that takes signed updates (RFC 2136, RFC 8945).
+// rfc2136Provider is a name server that accepts TSIG-signed dynamic updates (RFC 2136, RFC 8945).
 type rfc2136Provider struct{ settings Settings }
 
-// Prepare removes a record that is not there: it needs the same right as all that follows.
+// Prepare tests the key by deleting a record that does not exist. That needs the same permission as
+// all later updates.
 func (u *rfc2136Provider) Prepare(ctx context.Context, _ *Settings) error {
 	return u.SetAddresses(ctx, []HostRecord{{Name: "redhen-was-here." + u.settings.Domain}}, time.Minute)
 }
@@ -131,7 +139,8 @@ func (d *desecProvider) ChallengeProvider() DNSChallengeProvider {
 	return &desec.Provider{Token: d.token}
 }
 
-// relativeName is the part of a name before its zone, empty for the zone itself.
+// relativeName returns the part of a host name that precedes its zone. The result is empty for the
+// zone itself.
 func relativeName(name, zone string) string {
 	return strings.TrimSuffix(strings.TrimSuffix(name, zone), ".")
 }

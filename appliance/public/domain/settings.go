@@ -16,48 +16,50 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// The ways in which a circle can come to a public name.
+// The DNS providers that can host a circle's public domain.
 const (
-	// ProviderDeSEC is a free provider, desec.io: a name below dedyn.io, or one's own kept there.
+	// ProviderDeSEC is the free provider desec.io. The domain is either a subdomain of dedyn.io or
+	// a user's own domain that is hosted there.
 	ProviderDeSEC = "desec"
-	// ProviderRFC2136 is any name server that takes signed updates.
+	// ProviderRFC2136 is any name server that accepts signed dynamic updates.
 	ProviderRFC2136 = "rfc2136"
-	// ProviderManual: somebody points the name at the houses; redhen only serves it.
+	// ProviderManual means that someone points the domain at the houses manually. Redhen only
+	// serves it.
 	ProviderManual = "none"
 )
 
-// Settings are the public name of a circle and what is needed to keep it pointing at
-// the houses. They lie sealed in the circle shard.
+// Settings holds the circle's public domain and the credentials that are needed to keep it pointing
+// at the houses. The settings are stored encrypted in the circle state.
 type Settings struct {
-	Domain   string `json:"domain"`          // such as hens.dedyn.io: in lower case, without the dot at the end
-	Provider string `json:"provider"`        // ProviderDeSEC, RFC2136 or ProviderManual
-	Zone     string `json:"zone,omitempty"`  // in which Domain lies; empty: Domain itself
-	Token    string `json:"token,omitempty"` // of ProviderDeSEC
+	Domain   string `json:"domain"`          // lower case, no trailing dot; e.g. hens.dedyn.io
+	Provider string `json:"provider"`        // one of the Provider constants
+	Zone     string `json:"zone,omitempty"`  // contains Domain; empty means Domain itself
+	Token    string `json:"token,omitempty"` // for deSEC
 
-	NameServer    string `json:"server,omitempty"` // of RFC2136, host:port
+	NameServer    string `json:"server,omitempty"` // host:port, for RFC 2136
 	TSIGKeyName   string `json:"keyName,omitempty"`
-	TSIGAlgorithm string `json:"keyAlg,omitempty"` // such as hmac-sha256
-	TSIGSecret    string `json:"key,omitempty"`    // base64
+	TSIGAlgorithm string `json:"keyAlg,omitempty"` // e.g. hmac-sha256
+	TSIGSecret    string `json:"key,omitempty"`    // in base64
 
-	ACMEDirectoryURL string   `json:"authority,omitempty"` // ACME directory; empty: Let's Encrypt
-	RootCAs          string   `json:"roots,omitempty"`     // PEM, of an authority of one's own; empty: the machine's
-	Email            string   `json:"email,omitempty"`     // for the authority
-	Resolvers        []string `json:"resolvers,omitempty"` // host:port, to see whether records have arrived; empty: the machine's
+	ACMEDirectoryURL string   `json:"authority,omitempty"` // empty means Let's Encrypt
+	RootCAs          string   `json:"roots,omitempty"`     // PEM, for a private CA; empty means the system roots
+	Email            string   `json:"email,omitempty"`     // contact address for the CA
+	Resolvers        []string `json:"resolvers,omitempty"` // host:port, to check propagation; empty means the system's
 
-	MinTTL           int   `json:"minTTL,omitempty"` // seconds, what the provider allows
-	CredentialsSetAt int64 `json:"since,omitempty"`  // Unix milliseconds, when Token and Key were set
+	MinTTL           int   `json:"minTTL,omitempty"` // the provider's minimum, in seconds
+	CredentialsSetAt int64 `json:"since,omitempty"`  // when Token and TSIGSecret were set, in Unix milliseconds
 }
 
-// SettingError is what is wrong with settings.
+// SettingError describes a problem with the settings in a form that can be shown to a user.
 type SettingError struct {
-	code string // the text is "domain.CODE"
+	code string // the message key is "domain.CODE"
 	args []any
 }
 
-// Error is the sentence in English.
+// Error returns the message in English.
 func (e *SettingError) Error() string { return e.Translate(nil) }
 
-// Translate is the sentence for a person.
+// Translate returns the message in the user's language.
 func (e *SettingError) Translate(w *i18n.Translator) string {
 	return w.Translate("domain."+e.code, e.args...)
 }
@@ -67,7 +69,7 @@ func newSettingError(code string, args ...any) error { return &SettingError{code
 const (
 	settingsVaultEntry = "domain/settings"
 	reportVaultEntry   = "domain/report"
-	maxDomainLength    = 100 // bytes; names of certificates are built of it
+	maxDomainLength    = 100 // in bytes; certificate names are derived from the domain
 	maxFieldLength     = 4 << 10
 )
 
@@ -85,7 +87,7 @@ func isValidDomain(s string) bool {
 	return err != nil
 }
 
-// normalize puts names into their usual form and fills in what follows from the rest.
+// normalize converts the names to their canonical form and fills in defaults.
 func (s *Settings) normalize() {
 	name := func(s string) string { return strings.ToLower(strings.TrimSuffix(strings.TrimSpace(s), ".")) }
 	s.Domain, s.Zone, s.TSIGKeyName, s.TSIGAlgorithm = name(s.Domain), name(s.Zone), name(s.TSIGKeyName), name(s.TSIGAlgorithm)
@@ -103,7 +105,7 @@ func (s *Settings) normalize() {
 	}
 }
 
-// validate returns a SettingError for what cannot be.
+// validate returns a [SettingError] if the settings are invalid.
 func (s *Settings) validate() error {
 	for _, f := range append([]string{s.Token, s.NameServer, s.TSIGKeyName, s.TSIGSecret, s.ACMEDirectoryURL, s.Email}, s.Resolvers...) {
 		if len(f) > maxFieldLength || strings.ContainsAny(f, "\r\n\x00") {
@@ -148,7 +150,7 @@ func (s *Settings) validateCA() error {
 	return nil
 }
 
-// Vault is where settings lie; *vault.Vault is one.
+// Vault is the encrypted store that holds the settings. *vault.Vault implements it.
 type Vault interface {
 	Get(name string) ([]byte, error)
 	Put(ctx context.Context, name string, value []byte) error
@@ -156,7 +158,8 @@ type Vault interface {
 	CircleChanged() <-chan struct{}
 }
 
-// Settings returns what is set, false when no name is. Secrets are in it.
+// Settings returns the stored settings, including secrets. The result ok is false if no domain is
+// set.
 func (d *Manager) Settings() (s Settings, ok bool, err error) {
 	raw, err := d.cfg.Vault.Get(settingsVaultEntry)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -171,8 +174,9 @@ func (d *Manager) Settings() (s Settings, ok bool, err error) {
 	return s, true, nil
 }
 
-// SetSettings asks the provider whether it knows us, and keeps the settings. A name that the
-// provider gives away for free is taken. Its errors are *SettingError, or the circle's.
+// SetSettings verifies the credentials with the provider and stores the settings. If the provider
+// offers the domain for free, the domain is registered. The error is a *SettingError or an error
+// from writing the circle state.
 func (d *Manager) SetSettings(ctx context.Context, s Settings) error {
 	s.normalize()
 	if err := s.validate(); err != nil {
@@ -194,7 +198,7 @@ func (d *Manager) SetSettings(ctx context.Context, s Settings) error {
 	return d.cfg.Vault.Put(ctx, settingsVaultEntry, raw)
 }
 
-// ClearSettings forgets the name. What the provider has is left as it is.
+// ClearSettings deletes the domain settings. The records at the provider are left unchanged.
 func (d *Manager) ClearSettings(ctx context.Context) error {
 	if err := d.cfg.Vault.Delete(ctx, reportVaultEntry); err != nil {
 		return err
@@ -214,7 +218,7 @@ func toSettingError(s Settings, err error) error {
 	return newSettingError("silent", "provider", s.ProviderName())
 }
 
-// ProviderName is what people call the provider, empty when there is none.
+// ProviderName returns the provider's name for display, or "" if there is no provider.
 func (s *Settings) ProviderName() string {
 	if s.Provider == ProviderDeSEC {
 		return "desec.io"
@@ -222,7 +226,7 @@ func (s *Settings) ProviderName() string {
 	return s.NameServer
 }
 
-// recordTTL is how long others may remember an address.
+// recordTTL returns the TTL for address records.
 func (s *Settings) recordTTL() time.Duration {
 	return max(time.Minute, time.Duration(s.MinTTL)*time.Second)
 }

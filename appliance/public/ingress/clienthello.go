@@ -12,27 +12,30 @@ import (
 	"time"
 )
 
-// maxClientHelloSize bounds what a client may send before it has named whom it wants, in bytes.
-// Browsers need 500 to 2,500.
+// maxClientHelloSize limits the number of bytes that a client may send before its ClientHello is
+// complete. Browsers need 500 to 2,500 bytes.
 const maxClientHelloSize = 16 << 10
 
-// errInvalidClientHello says that what came first is no greeting of TLS, or names nobody.
+// errInvalidClientHello means that a connection did not start with a TLS ClientHello, or that the
+// ClientHello has no server name.
 var errInvalidClientHello = errors.New("ingress: no greeting of TLS with a name")
 
-// clientHello is what a client asks for before anything is encrypted.
+// clientHello is the information that a client sends before encryption starts.
 type clientHello struct {
-	serverName    string   // whom: in lower case, without the dot at the end
-	alpnProtocols []string // what it wants to speak
-	rawBytes      []byte   // what was read, for the one who answers
+	serverName    string   // SNI, in lower case and without the trailing dot
+	alpnProtocols []string // the ALPN protocols that the client offers
+	rawBytes      []byte   // the bytes read, for replay to the serving box
 }
 
-// isACMEChallenge reports whether this is an authority that looks whether we hold the name (RFC 8737).
+// isACMEChallenge reports whether the client is a certificate authority that validates a TLS-ALPN
+// challenge (RFC 8737).
 func (h clientHello) isACMEChallenge() bool {
 	return len(h.alpnProtocols) == 1 && h.alpnProtocols[0] == "acme-tls/1"
 }
 
-// readClientHello reads a ClientHello (RFC 8446 §4.1.2), and perhaps more that came with it: raw has all.
-// The parser is that of crypto/tls: it is stopped as soon as it has understood.
+// readClientHello reads a ClientHello (RFC 8446 §4.1.2). It may read further bytes that arrived
+// with it, and the field rawBytes holds all of them. It uses the parser of crypto/tls and aborts
+// the handshake as soon as the message is parsed.
 func readClientHello(r io.Reader) (h clientHello, err error) {
 	var seen bytes.Buffer
 	src := &readOnlyConn{r: io.TeeReader(io.LimitReader(r, maxClientHelloSize), &seen)}
@@ -40,7 +43,7 @@ func readClientHello(r io.Reader) (h clientHello, err error) {
 	server := tls.Server(src, &tls.Config{GetConfigForClient: func(c *tls.ClientHelloInfo) (*tls.Config, error) {
 		parsed = true
 		h.serverName, h.alpnProtocols = normalizeHostName(c.ServerName), c.SupportedProtos
-		return nil, errInvalidClientHello // that is all
+		return nil, errInvalidClientHello // abort the handshake
 	}})
 	err = server.HandshakeContext(context.Background())
 	h.rawBytes = seen.Bytes()
@@ -53,13 +56,13 @@ func readClientHello(r io.Reader) (h clientHello, err error) {
 	return h, nil
 }
 
-// normalizeHostName is a name as it is compared.
+// normalizeHostName returns a host name in the form that is used for comparisons.
 func normalizeHostName(s string) string { return strings.ToLower(strings.TrimSuffix(s, ".")) }
 
-// readOnlyConn is a connection that is only read from.
+// readOnlyConn is a net.Conn that reads from r and discards all writes.
 type readOnlyConn struct {
 	r       io.Reader
-	readErr error // of reading
+	readErr error // the latest read error
 }
 
 var _ net.Conn = (*readOnlyConn)(nil)
@@ -79,7 +82,8 @@ func (d *readOnlyConn) SetDeadline(time.Time) error      { return nil }
 func (d *readOnlyConn) SetReadDeadline(time.Time) error  { return nil }
 func (d *readOnlyConn) SetWriteDeadline(time.Time) error { return nil }
 
-// RequestHost is the name that a request asks for, in lower case, without port and last dot.
+// RequestHost returns the host name of a request in lower case, without the port and the trailing
+// dot.
 func RequestHost(r *http.Request) string {
 	host := r.Host
 	if h, _, err := net.SplitHostPort(host); err == nil {

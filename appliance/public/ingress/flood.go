@@ -11,25 +11,26 @@ import (
 	"redhen/provision/wire"
 )
 
-// FloodProtocol is that of the streams by which a relay, which has no diary, tells a box
-// of each circle that its door is crowded.
+// FloodProtocol is the stream protocol by which a relay reports a connection flood to one box of
+// each circle. A relay has no event log of its own.
 const FloodProtocol = "/redhen/flood/1"
 
 const (
-	maxFloodMessageSize = 32 // bytes
+	maxFloodMessageSize = 32 // in bytes
 	maxRefusedCount     = 1 << 30
-	floodReportTimeout  = time.Minute // the box writes it down before it answers
+	floodReportTimeout  = time.Minute // the box logs the event before it replies
 )
 
-// floodMessage is a Flood on its way.
+// floodMessage is the wire form of a [FloodReport].
 type floodMessage struct {
 	Refused int `cbor:"1,keyasint"`
 }
 
-// errFloodNotRecorded says that a box did not write a flood down.
+// errFloodNotRecorded means that the box did not record the flood.
 var errFloodNotRecorded = errors.New("ingress: the box does not write it down")
 
-// SendFloodReport tells a box of a flood; nil: it is in the diary of its circle. open is as in Config.
+// SendFloodReport reports a flood to a box. It returns nil if the flood was recorded in the event
+// log of the box's circle. The function open has the same meaning as [Config.OpenStream].
 func SendFloodReport(ctx context.Context, open func(context.Context, ident.BoxID, string) (p2p.Stream, error), to ident.BoxID, f FloodReport) error {
 	s, err := open(ctx, to, FloodProtocol)
 	if err != nil {
@@ -51,7 +52,8 @@ func SendFloodReport(ctx context.Context, open func(context.Context, ident.BoxID
 	return nil
 }
 
-// HandleFloodReport serves a stream of a relay that Tells; note writes it down.
+// HandleFloodReport serves a stream on which a relay has called [SendFloodReport]. It calls record
+// to store the report.
 func HandleFloodReport(ctx context.Context, s p2p.Stream, record func(context.Context, FloodReport) error) error {
 	ctx, cancel := context.WithTimeout(ctx, floodReportTimeout)
 	defer cancel()
@@ -64,6 +66,6 @@ func HandleFloodReport(ctx context.Context, s p2p.Stream, record func(context.Co
 	if err == nil {
 		err = record(ctx, FloodReport(f))
 	}
-	wire.Write(s, acceptReply{OK: err == nil}) // whoever told goes to another box if it is not
+	wire.Write(s, acceptReply{OK: err == nil}) // if the reply is lost, the relay tries another box
 	return err
 }

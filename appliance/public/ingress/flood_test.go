@@ -12,13 +12,14 @@ import (
 	"redhen/provision/wire"
 )
 
-// pipeStream is a stream within this process.
+// pipeStream is an in-process stream.
 type pipeStream struct{ net.Conn }
 
 func (p pipeStream) CloseWrite() error { return nil }
 func (p pipeStream) Reset() error      { return p.Close() }
 
-// exchangeFloodReport has a relay tell a box of a flood.
+// exchangeFloodReport sends a flood report from a relay to a box and returns the errors of both
+// sides.
 func exchangeFloodReport(t *testing.T, f FloodReport, record func(context.Context, FloodReport) error) (sendErr, handleErr error) {
 	a, b := net.Pipe()
 	ended := make(chan error, 1)
@@ -29,7 +30,8 @@ func exchangeFloodReport(t *testing.T, f FloodReport, record func(context.Contex
 	return sendErr, <-ended
 }
 
-// Rule: a relay learns whether a box wrote down what it told.
+// TestSendFloodReport_ReturnsWhetherRecorded checks that a relay learns whether the box recorded
+// its report.
 func TestSendFloodReport_ReturnsWhetherRecorded(t *testing.T) {
 	var recorded []int
 	record := func(_ context.Context, f FloodReport) error { recorded = append(recorded, f.Refused); return nil }
@@ -48,7 +50,7 @@ func TestSendFloodReport_ReturnsWhetherRecorded(t *testing.T) {
 	}
 }
 
-// recordingStream is a stream on which all was said beforehand.
+// recordingStream is a stream that returns fixed input and records what is written to it.
 type recordingStream struct {
 	pipeStream
 	input  *bytes.Reader

@@ -18,29 +18,33 @@ import (
 )
 
 const (
-	maxForwardHeaderSize = 512 // bytes
+	maxForwardHeaderSize = 512 // in bytes
 	forwardTimeout       = 3 * time.Second
 	copyBufferSize       = 16 << 10
 )
 
-// MaxForwardAttempts is to how many boxes of a Route a door tries to bring a visitor.
+// MaxForwardAttempts is the maximum number of boxes in a [Route] that a proxy tries for one
+// connection.
 const MaxForwardAttempts = 4
 
-// forwardHeader is what a door says to the box that serves, before the client's bytes.
+// forwardHeader is the message that a proxy sends to the serving box before the client's bytes.
 type forwardHeader struct {
-	ClientAddr      string `cbor:"1,keyasint"` // the client's address and port
+	ClientAddr      string `cbor:"1,keyasint"` // IP address and port
 	ServerName      string `cbor:"2,keyasint"`
 	IsACMEChallenge bool   `cbor:"3,keyasint,omitempty"`
 }
 
+// acceptReply is the reply to a forwarded connection or a flood report. It says whether the box
+// accepted it.
 type acceptReply struct {
 	OK bool `cbor:"1,keyasint"`
 }
 
-// errNotAccepted says that the box does not serve the name now.
+// errNotAccepted means that the box does not currently serve the host name.
 var errNotAccepted = errors.New("ingress: the box does not serve that name now")
 
-// orderBoxes puts the box that served a visitor last before others that are as good.
+// orderBoxes returns the boxes of a route in the order in which to try them. The box that last
+// served the client moves ahead of the boxes that are equally suitable.
 func (d *Proxy) orderBoxes(from netip.Addr, r Route) []ident.BoxID {
 	boxes := slices.Clone(r.Boxes)
 	preferred := boxes
@@ -55,7 +59,7 @@ func (d *Proxy) orderBoxes(from netip.Addr, r Route) []ident.BoxID {
 	return boxes
 }
 
-// forward brings a client to the first box that takes it.
+// forward connects a client to the first box that accepts it.
 func (d *Proxy) forward(ctx context.Context, c net.Conn, from netip.AddrPort, h clientHello, r Route) {
 	boxes := d.orderBoxes(from.Addr(), r)
 	for _, box := range boxes[:min(len(boxes), MaxForwardAttempts)] {
@@ -88,7 +92,8 @@ func (d *Proxy) forward(ctx context.Context, c net.Conn, from netip.AddrPort, h 
 	}
 }
 
-// openForwardStream opens a stream to a box that serves, and sends what was heard so far.
+// openForwardStream opens a stream to a serving box and sends the header and the bytes that were
+// already read from the client.
 func (d *Proxy) openForwardStream(ctx context.Context, box ident.BoxID, from netip.AddrPort, h clientHello) (p2p.Stream, error) {
 	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
 	defer cancel()
@@ -116,7 +121,7 @@ func (d *Proxy) openForwardStream(ctx context.Context, box ident.BoxID, from net
 	return s, nil
 }
 
-// throttledStream is a stream whose bytes wait for their turn.
+// throttledStream is a stream whose reads are delayed by a throttle function.
 type throttledStream struct {
 	p2p.Stream
 	throttle func(n int) error
@@ -130,14 +135,15 @@ func (c throttledStream) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// halfCloser is one end that can be closed for writing alone.
+// halfCloser is a connection whose write side can be closed separately.
 type halfCloser interface {
 	io.ReadWriteCloser
 	CloseWrite() error
 	SetDeadline(time.Time) error
 }
 
-// copyBothWays copies both ways until both have ended, one breaks, or no byte came for long.
+// copyBothWays copies data in both directions until both directions have ended, one of them fails,
+// or the connection is idle for too long.
 func copyBothWays(client net.Conn, s p2p.Stream, idle time.Duration) {
 	c, ok := client.(halfCloser)
 	if !ok {
@@ -151,12 +157,13 @@ func copyBothWays(client net.Conn, s p2p.Stream, idle time.Duration) {
 	s.Close()
 }
 
-// fullCloseConn is a connection that cannot be closed for writing alone.
+// fullCloseConn adapts a connection that cannot be half-closed. Its CloseWrite closes the whole
+// connection.
 type fullCloseConn struct{ net.Conn }
 
 func (w fullCloseConn) CloseWrite() error { return w.Close() }
 
-// copyOneWay copies one way. Every byte gives both ends more time.
+// copyOneWay copies data in one direction. Each transfer extends the deadlines of both ends.
 func copyOneWay(to, from halfCloser, idle time.Duration, abort func()) {
 	buf := make([]byte, copyBufferSize)
 	for {

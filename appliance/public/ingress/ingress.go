@@ -1,11 +1,14 @@
-// Package ingress is the public door of a circle. A box that can be called from the
-// internet, or a rented relay, takes connections on port 443, reads whom they ask for
-// (the server name of TLS), and passes the bytes to a box that serves, over a stream
-// that begins with the client's address. It sees nothing in clear: TLS ends where the
-// person's files are. At the box that serves, all that comes in is a net.Listener.
+// Package ingress routes HTTPS connections from the internet to the boxes of a circle.
 //
-// What strangers can make it spend is bounded: connections in all, from one address,
-// and to one box; the time until they have said whom they want, and between two bytes.
+// A [Proxy] runs on a box that is reachable from the internet, or on a rented relay. It accepts
+// connections on port 443 and reads the TLS server name (SNI). It then forwards the bytes to a box
+// that serves that name, over a stream that starts with the client's address. The proxy never sees
+// plaintext, because TLS terminates on the box that has the user's files. On that box, all incoming
+// connections are delivered through a [Listener], which is a net.Listener.
+//
+// The resources that anonymous clients can use are limited. There are limits on the connections in
+// total, per source address and per target box. There are timeouts for the ClientHello and for idle
+// connections.
 package ingress
 
 import (
@@ -21,16 +24,16 @@ import (
 	"redhen/provision/p2p"
 )
 
-// ForwardProtocol is that of the streams from a door to the box that serves.
+// ForwardProtocol is the stream protocol by which a proxy forwards a connection to the serving box.
 const ForwardProtocol = "/redhen/visitor/1"
 
-// Limits of one door. Zero values mean the default.
+// Limits holds the resource limits of one proxy. A zero field selects the default.
 type Limits struct {
-	MaxConns          int           // connections at a time; 512
-	MaxConnsPerSource int           // of one address (IPv6: one /64); 64
-	MaxConnsPerBox    int           // passed to one other box; 128
-	HelloTimeout      time.Duration // to say whom; 5 s
-	IdleTimeout       time.Duration // without a byte either way; 5 minutes
+	MaxConns          int           // concurrent connections; default 512
+	MaxConnsPerSource int           // per IPv4 address or IPv6 /64; default 64
+	MaxConnsPerBox    int           // forwarded to one other box; default 128
+	HelloTimeout      time.Duration // for receiving the ClientHello; default 5 seconds
+	IdleTimeout       time.Duration // time without traffic; default 5 minutes
 }
 
 func (l *Limits) applyDefaults() {
@@ -50,38 +53,45 @@ func (l *Limits) applyDefaults() {
 	}
 }
 
-// Route says who serves a name.
+// Route lists the boxes that serve a host name.
 type Route struct {
-	// IsKnownHost: the name is one of ours. Others are hung up on.
+	// IsKnownHost reports that the host name is served here. Connections for other names are
+	// closed.
 	IsKnownHost bool
-	// Boxes serve it, the best first; this one may be among them.
+	// Boxes lists the boxes that serve the name, best first. It may include this box.
 	Boxes []ident.BoxID
-	// NumPreferred is how many of Boxes, the first, are of the house that the name asks for. They
-	// come before the box that the visitor was at last.
+	// NumPreferred is the number of leading entries of Boxes that belong to the house that the host
+	// name refers to. These boxes take precedence over the box that last served the visitor.
 	NumPreferred int
-	// IsSite says that the name is a site's. Its visitors leave a quarter of all connections to the circle's people.
+	// IsSite reports that the host name belongs to a site. Site visitors may use only three
+	// quarters of the connections, which leaves the rest for the circle's users.
 	IsSite bool
 }
 
-// Config is what a Door stands on. Key and Route are needed.
+// Config configures a [Proxy]. Key and Route are required.
 type Config struct {
-	Key ident.Key // answers knocks
-	// Route says who serves a name that a client asked for.
+	Key ident.Key // identifies this box in reachability probes
+	// Route returns the route for the host name that a client requested.
 	Route func(name string) Route
-	// OpenStream opens a stream to a box; nil: nothing is passed on. (*p2p.Host).Open fits.
+	// OpenStream opens a stream to a box, like [p2p.Host.Open]. If it is nil, no connections are
+	// forwarded.
 	OpenStream func(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error)
-	// LocalListener takes the connections that this box serves; nil: none.
+	// LocalListener receives the connections that this box serves itself. If it is nil, this box
+	// serves none.
 	LocalListener *Listener
-	// Throttle is asked before bytes of another box go to a client, and may hold them back; guest: see Route.IsSite. nil: nothing does.
+	// Throttle is called before n bytes from another box are sent to a client, and may block to
+	// delay them. The parameter isSite is the value of [Route.IsSite]. If it is nil, nothing is
+	// throttled.
 	Throttle func(ctx context.Context, to netip.Addr, n int, isSite bool) error
-	// OnFlood hears, at most once an hour, that many visitors are turned away.
+	// OnFlood is called when many connections are being refused, at most once an hour.
 	OnFlood func(FloodReport)
 	Limits  Limits
-	Logger  *slog.Logger     // nil: none
-	Now     func() time.Time // nil: time.Now
+	Logger  *slog.Logger     // nil discards logs
+	Now     func() time.Time // nil means time.Now
 }
 
-// Proxy takes connections. It is safe for concurrent use.
+// Proxy accepts TLS connections and routes them by server name, without decrypting them. It is safe
+// for concurrent use.
 type Proxy struct {
 	cfg            Config
 	self           ident.BoxID
@@ -90,7 +100,7 @@ type Proxy struct {
 	affinity       *affinityTable
 }
 
-// NewProxy returns a Door; it serves what Serve is given.
+// NewProxy returns a Proxy. Call [Proxy.Serve] to accept connections.
 func NewProxy(cfg Config) (*Proxy, error) {
 	if cfg.Key.IsZero() || cfg.Route == nil {
 		return nil, errors.New("ingress: key and route are required")
@@ -109,7 +119,8 @@ func NewProxy(cfg Config) (*Proxy, error) {
 	return &Proxy{cfg: cfg, self: cfg.Key.BoxID(), probeResponder: k, limiter: newConnLimiter(cfg), affinity: newAffinityTable(cfg.Now)}, nil
 }
 
-// Serve takes connections from l until ctx ends, then closes all and returns nil.
+// Serve accepts connections from l until ctx is done. It then closes the listener and all
+// connections, and returns nil.
 func (d *Proxy) Serve(ctx context.Context, l net.Listener) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
@@ -124,7 +135,7 @@ func (d *Proxy) Serve(ctx context.Context, l net.Listener) error {
 		}
 		if err != nil {
 			d.cfg.Logger.Warn("visitor not accepted", "err", err)
-			select { // out of files, most likely
+			select { // most likely out of file descriptors, so back off
 			case <-ctx.Done():
 			case <-time.After(100 * time.Millisecond):
 			}
@@ -133,7 +144,7 @@ func (d *Proxy) Serve(ctx context.Context, l net.Listener) error {
 			}
 			continue
 		}
-		from, _ := netip.ParseAddrPort(c.RemoteAddr().String()) // zero is a source like any other
+		from, _ := netip.ParseAddrPort(c.RemoteAddr().String()) // the zero address counts as one source
 		release, ok := d.limiter.acquireConn(from.Addr())
 		if !ok {
 			resetConn(c)
@@ -147,22 +158,22 @@ func (d *Proxy) Serve(ctx context.Context, l net.Listener) error {
 	}
 }
 
-// RefusedCount is how many connections were turned away since the start.
+// RefusedCount returns the number of connections that the proxy has refused since it started.
 func (d *Proxy) RefusedCount() int {
 	d.limiter.mu.Lock()
 	defer d.limiter.mu.Unlock()
 	return d.limiter.totalRefusals
 }
 
-// resetConn closes without keeping anything of the connection in the kernel.
+// resetConn closes c with a TCP reset, so that the kernel keeps no state for the connection.
 func resetConn(c net.Conn) {
 	if tcp, ok := c.(*net.TCPConn); ok {
-		tcp.SetLinger(0) // an ordinary close is as good
+		tcp.SetLinger(0) // if this fails, a normal close is good enough
 	}
 	c.Close()
 }
 
-// handleConn hears whom a client wants and brings it there.
+// handleConn reads the ClientHello of a connection and routes the connection to a box.
 func (d *Proxy) handleConn(ctx context.Context, c net.Conn, from netip.AddrPort) {
 	defer c.Close()
 	c.SetDeadline(time.Now().Add(d.cfg.Limits.HelloTimeout))

@@ -26,7 +26,7 @@ import (
 
 const pageMarker = "the hens sleep in the barn"
 
-// tappedStream is a TCP connection in the place of a stream between boxes.
+// tappedStream is a TCP connection that stands in for a stream between boxes.
 type tappedStream struct {
 	*net.TCPConn
 	recorder *trafficRecorder
@@ -43,7 +43,7 @@ func (s tappedStream) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// trafficRecorder sees all that passes between boxes.
+// trafficRecorder records all bytes that pass between the boxes.
 type trafficRecorder struct {
 	mu       sync.Mutex
 	captured bytes.Buffer
@@ -61,9 +61,9 @@ func (t *trafficRecorder) contains(s string) bool {
 	return bytes.Contains(t.captured.Bytes(), []byte(s))
 }
 
-// testHouse is a box that serves.
+// testHouse is a box that serves requests.
 type testHouse struct {
-	lastForwarded atomic.Bool // its last visitor
+	lastForwarded atomic.Bool // whether the last connection was forwarded
 	id            ident.BoxID
 	name          string
 	listener      *Listener
@@ -71,7 +71,7 @@ type testHouse struct {
 	offline       atomic.Bool
 }
 
-// testEnv is a door and the houses behind it.
+// testEnv is a proxy and the houses behind it.
 type testEnv struct {
 	t         *testing.T
 	ctx       context.Context
@@ -149,7 +149,7 @@ func newTestEnv(t *testing.T, limits Limits, names ...string) *testEnv {
 	return v
 }
 
-// openStream connects the door with a house.
+// openStream connects the proxy to a house.
 func (v *testEnv) openStream(_ context.Context, to ident.BoxID, protocol string) (p2p.Stream, error) {
 	i := slices.IndexFunc(v.houses, func(h *testHouse) bool { return h.id == to })
 	if protocol != ForwardProtocol || v.houses[i].offline.Load() {
@@ -174,7 +174,8 @@ func (v *testEnv) openStream(_ context.Context, to ident.BoxID, protocol string)
 	return tappedStream{c.(*net.TCPConn), &v.recorder}, nil
 }
 
-// fetchPage opens the page and returns its fields; it uses the address from which it came.
+// fetchPage fetches the page and returns its fields, and the local address from which the request
+// was sent.
 func (v *testEnv) fetchPage() (fields []string, from string, err error) {
 	tr := &http.Transport{
 		TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, ForceAttemptHTTP2: true,
@@ -223,7 +224,7 @@ func TestProxy_FailsOverToAnotherHouse(t *testing.T) {
 	if got, _, err := v.fetchPage(); err != nil || got[0] != "hill" {
 		t.Fatalf("got %q, %v", got, err)
 	}
-	// Whoever was at a house stays there while it serves.
+	// A client stays with the same house for as long as that house serves.
 	v.houses[0].offline.Store(false)
 	if got, _, err := v.fetchPage(); err != nil || got[0] != "hill" {
 		t.Errorf("led away from hill: %q, %v", got, err)
@@ -234,7 +235,8 @@ func TestProxy_FailsOverToAnotherHouse(t *testing.T) {
 	}
 }
 
-// Rule: a visitor stays at one house, but a house's name leads to that house.
+// TestProxy_PrefersNamedHouseOverAffinity checks that a visitor stays with one house, unless the
+// host name refers to a particular house.
 func TestProxy_PrefersNamedHouseOverAffinity(t *testing.T) {
 	v := newTestEnv(t, Limits{}, "mill", "oak", "elm")
 	mill, oak, elm := v.houses[0].id, v.houses[1].id, v.houses[2].id
@@ -268,7 +270,7 @@ func TestProxy_DisconnectsInvalidAndSlowClients(t *testing.T) {
 				if _, err := c.Write([]byte{22}); err != nil {
 					return
 				}
-				time.Sleep(20 * time.Millisecond) // a real slow client
+				time.Sleep(20 * time.Millisecond) // a slow client, in real time
 			}
 		},
 	} {
@@ -421,7 +423,7 @@ func FuzzPrelude(f *testing.F) {
 	})
 }
 
-// cannedStream is a stream that says one thing.
+// cannedStream is a stream that returns fixed input and discards all writes.
 type cannedStream struct {
 	r io.Reader
 }

@@ -8,39 +8,41 @@ import (
 	"redhen/provision/ident"
 )
 
-// FloodReport is what a door turned away.
+// FloodReport reports that a proxy has refused many connections.
 type FloodReport struct {
-	Refused int // since the last time it was told
+	Refused int // connections refused since the previous report
 }
 
 const (
-	floodThreshold      = 200 // refusals within floodWindow are told
+	floodThreshold      = 200 // this many refusals within floodWindow are reported
 	floodWindow         = time.Minute
 	floodReportInterval = time.Hour
-	maxInvalidConns     = 32 // connections of one source that said nothing sensible, within floodWindow
+	maxInvalidConns     = 32 // invalid connections from one source within floodWindow
 )
 
-// connLimiter bounds what is open, and judges sources that only disturb.
+// connLimiter limits the number of open connections, and temporarily blocks sources that keep
+// opening invalid ones.
 type connLimiter struct {
 	limits  Limits
 	now     func() time.Time
 	onFlood func(FloodReport)
 
-	mu              sync.Mutex // guards what follows
+	mu              sync.Mutex // guards the fields below
 	openConns       int
-	siteConns       int // of those, for sites
+	siteConns       int // open connections that are for sites
 	sources         map[netip.Prefix]*sourceState
 	connsPerBox     map[ident.BoxID]int
-	windowStart     time.Time // when refused began to be counted
+	windowStart     time.Time // when counting of recentRefusals began
 	recentRefusals  int
-	lastFloodReport time.Time // told
-	totalRefusals   int       // refused since the start
+	lastFloodReport time.Time // when a flood was last reported
+	totalRefusals   int       // refusals since the proxy started
 }
 
+// sourceState holds the connection counts of one IPv4 address or one IPv6 /64 prefix.
 type sourceState struct {
 	openConns    int
 	invalidConns int
-	invalidSince time.Time // of rude
+	invalidSince time.Time // when counting of invalidConns began
 }
 
 func newConnLimiter(cfg Config) *connLimiter {
@@ -51,18 +53,20 @@ func newConnLimiter(cfg Config) *connLimiter {
 	return &connLimiter{limits: cfg.Limits, now: cfg.Now, onFlood: onFlood, sources: map[netip.Prefix]*sourceState{}, connsPerBox: map[ident.BoxID]int{}}
 }
 
-// sourcePrefix is a whole IPv4 address, or the /64 that one house has of IPv6.
+// sourcePrefix returns the prefix that identifies a client. That is the full address for IPv4, and
+// the /64 prefix that a household gets for IPv6.
 func sourcePrefix(a netip.Addr) netip.Prefix {
 	a = a.Unmap().WithZone("")
 	bits := 64
 	if a.Is4() {
 		bits = 32
 	}
-	p, _ := a.Prefix(bits) // the zero Prefix for the zero Addr
+	p, _ := a.Prefix(bits) // the zero Addr gives the zero Prefix
 	return p
 }
 
-// acquireConn counts a connection in, until leave is called.
+// acquireConn reserves a slot for a new connection from the address, until release is called. It
+// returns false if a limit is reached or the source is blocked.
 func (c *connLimiter) acquireConn(from netip.Addr) (release func(), ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -94,7 +98,7 @@ func (s *sourceState) isBlocked(now time.Time) bool {
 	return s.invalidConns >= maxInvalidConns && now.Sub(s.invalidSince) < floodWindow
 }
 
-// pruneSources keeps the table of sources small. mu is held.
+// pruneSources removes idle sources when the table of sources grows large. The caller must hold mu.
 func (c *connLimiter) pruneSources(now time.Time) {
 	if len(c.sources) < 4*c.limits.MaxConns {
 		return
@@ -106,7 +110,8 @@ func (c *connLimiter) pruneSources(now time.Time) {
 	}
 }
 
-// recordInvalidConn counts a connection that said nothing sensible.
+// recordInvalidConn records a connection that sent no valid ClientHello or asked for an unknown
+// host name.
 func (c *connLimiter) recordInvalidConn(from netip.Addr) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -122,7 +127,8 @@ func (c *connLimiter) recordInvalidConn(from netip.Addr) {
 	c.recordRefusal(now)
 }
 
-// recordRefusal counts somebody turned away, and tells when they are many. mu is held.
+// recordRefusal counts a refused connection and reports a flood if there are many. The caller must
+// hold mu.
 func (c *connLimiter) recordRefusal(now time.Time) {
 	if now.Sub(c.windowStart) >= floodWindow && now.Sub(c.lastFloodReport) >= floodReportInterval {
 		c.recentRefusals, c.windowStart = 0, now
@@ -132,14 +138,14 @@ func (c *connLimiter) recordRefusal(now time.Time) {
 	if c.recentRefusals >= floodThreshold && (c.lastFloodReport.IsZero() || now.Sub(c.lastFloodReport) >= floodReportInterval) {
 		f := FloodReport{c.recentRefusals}
 		c.recentRefusals, c.windowStart, c.lastFloodReport = 0, now, now
-		go c.onFlood(f) // it may ask the circle
+		go c.onFlood(f) // the callback may block on a write to the circle state
 	}
 }
 
-// siteConnLimit is how many of so many connections the visitors of sites may have.
+// siteConnLimit returns how many out of limit connections the visitors of sites may use.
 func siteConnLimit(limit int) int { return limit - limit/4 }
 
-// acquireSiteConn counts a connection as one for a site, until leave is called.
+// acquireSiteConn reserves one of the slots for site visitors, until release is called.
 func (c *connLimiter) acquireSiteConn() (release func(), ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -155,7 +161,8 @@ func (c *connLimiter) acquireSiteConn() (release func(), ok bool) {
 	}, true
 }
 
-// acquireBoxConn counts a connection to a box, until leave is called.
+// acquireBoxConn reserves a slot for a connection that is forwarded to a box, until release is
+// called.
 func (c *connLimiter) acquireBoxConn(to ident.BoxID, isSite bool) (release func(), ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -172,11 +179,12 @@ func (c *connLimiter) acquireBoxConn(to ident.BoxID, isSite bool) (release func(
 	}, true
 }
 
-// affinityTable remember which box served a source last, so that a person stays at one house.
+// affinityTable remembers which box last served each source, so that a user stays at the same
+// house.
 type affinityTable struct {
 	now func() time.Time
 
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards lastBox
 	lastBox map[netip.Prefix]affinityEntry
 }
 
@@ -208,7 +216,7 @@ func (h *affinityTable) record(from netip.Addr, box ident.BoxID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if len(h.lastBox) >= maxAffinityEntries {
-		for p, entry := range h.lastBox { // the old ones, or all
+		for p, entry := range h.lastBox { // evict expired entries; if none has expired, all are cleared below
 			if h.now().Sub(entry.lastUsed) > affinityTTL || len(h.lastBox) > maxAffinityEntries {
 				delete(h.lastBox, p)
 			}

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// Rule: the visitors of sites leave connections to the circle's people, at the door and on the way to a box.
+// TestConnLimiter_ReservesSlotsForUsers checks that site visitors cannot use all connections,
+// either at the proxy or to one box. Some connections remain for the circle's users.
 func TestConnLimiter_ReservesSlotsForUsers(t *testing.T) {
 	c := newConnLimiter(Config{Limits: Limits{MaxConns: 8, MaxConnsPerBox: 4}, Now: time.Now})
 	accepted, forwarded := 0, 0

@@ -14,13 +14,15 @@ import (
 	"redhen/provision/wire"
 )
 
-// Listener gives the visitors that doors brought here, from this box's own and from
-// others. The address of each connection is the client's.
+// Listener is a net.Listener for the connections that proxies route to this box, both from the
+// local proxy and from remote ones. The remote address of each connection is that of the original
+// client.
 type Listener struct {
-	// IsLocalOnly says that visitors of a name are taken from this box's own door alone, which has tried
-	// the others then; nil: of none. Like Sent, it is set before the first one comes.
+	// IsLocalOnly reports that connections for a host name are accepted only from this box's own
+	// proxy, which has already tried the other boxes by then. If it is nil, that applies to no
+	// name. Like OnSent, it must be set before the first connection arrives.
 	IsLocalOnly func(hostName string) bool
-	// OnSent hears of all bytes that go to clients; nil: nobody does.
+	// OnSent is called for all bytes that are sent to clients. It may be nil.
 	OnSent func(to netip.Addr, n int)
 
 	canServe    func(hostName string, acme bool) bool
@@ -32,16 +34,17 @@ type Listener struct {
 
 var _ net.Listener = (*Listener)(nil)
 
-// acceptQueueSize is how many visitors may wait to be accepted.
+// acceptQueueSize is the number of connections that may wait to be accepted.
 const acceptQueueSize = 64
 
-// NewListener returns a Listener. ready says whether this box serves a name now; acme:
-// for an authority that looks whether we hold it.
+// NewListener returns a Listener. The function canServe reports whether this box currently serves a
+// host name. Its parameter acme is true if the client is a certificate authority that validates a
+// challenge for the name.
 func NewListener(canServe func(hostName string, acme bool) bool) *Listener {
 	return &Listener{canServe: canServe, acceptQueue: make(chan net.Conn, acceptQueueSize), closed: make(chan struct{})}
 }
 
-// Accept waits for the next visitor.
+// Accept waits for the next connection.
 func (l *Listener) Accept() (net.Conn, error) {
 	select {
 	case c := <-l.acceptQueue:
@@ -51,21 +54,23 @@ func (l *Listener) Accept() (net.Conn, error) {
 	}
 }
 
-// Close ends Accept; connections that were accepted stay.
+// Close unblocks Accept. Connections that were already accepted stay open.
 func (l *Listener) Close() error {
 	l.closeOnce.Do(func() { close(l.closed) })
 	return nil
 }
 
-// Addr is no address of the network.
+// Addr returns a placeholder that is not a network address.
 func (l *Listener) Addr() net.Addr { return virtualAddr("visitors") }
 
+// virtualAddr is the placeholder address of the listener and of forwarded connections.
 type virtualAddr string
 
 func (n virtualAddr) Network() string { return "redhen" }
 func (n virtualAddr) String() string  { return string(n) }
 
-// serveLocal hands a client over when this box serves it, and returns when it has left.
+// serveLocal delivers a connection from the local proxy and returns when the connection is closed.
+// It returns false if this box does not serve the name or cannot take the connection.
 func (l *Listener) serveLocal(ctx context.Context, c net.Conn, from netip.AddrPort, h clientHello) bool {
 	if !l.canServe(h.serverName, h.isACMEChallenge()) {
 		return false
@@ -73,14 +78,15 @@ func (l *Listener) serveLocal(ctx context.Context, c net.Conn, from netip.AddrPo
 	return l.deliver(ctx, newClientConn(c, from))
 }
 
-// deliver hands a visitor over and waits until it has left; false: nobody takes it.
+// deliver queues a connection for Accept and waits until it is closed. It returns false if the
+// queue is full or the listener is closed.
 func (l *Listener) deliver(ctx context.Context, v *clientConn) bool {
 	v.onSent = l.OnSent
 	select {
 	case l.acceptQueue <- v:
 	case <-l.closed:
 		return false
-	default: // the box has no time: another one may
+	default: // this box is overloaded, so let another box serve the client
 		return false
 	}
 	select {
@@ -93,7 +99,7 @@ func (l *Listener) deliver(ctx context.Context, v *clientConn) bool {
 	return true
 }
 
-// HandleStream serves a stream that another box's door or a relay opened.
+// HandleStream serves a stream on which the proxy of another box or a relay forwards a connection.
 func (l *Listener) HandleStream(ctx context.Context, _ ident.BoxID, s p2p.Stream) {
 	s.SetDeadline(time.Now().Add(forwardTimeout))
 	var p forwardHeader
@@ -104,7 +110,7 @@ func (l *Listener) HandleStream(ctx context.Context, _ ident.BoxID, s p2p.Stream
 	from, err := netip.ParseAddrPort(p.ClientAddr)
 	hostName := normalizeHostName(p.ServerName)
 	if err != nil || !l.canServe(hostName, p.IsACMEChallenge) || !p.IsACMEChallenge && l.IsLocalOnly != nil && l.IsLocalOnly(hostName) || len(l.acceptQueue) == cap(l.acceptQueue) {
-		wire.Write(s, acceptReply{}) // whoever asked goes elsewhere either way
+		wire.Write(s, acceptReply{}) // the proxy tries another box even if this write fails
 		return
 	}
 	if err := wire.Write(s, acceptReply{OK: true}); err != nil {
@@ -117,13 +123,14 @@ func (l *Listener) HandleStream(ctx context.Context, _ ident.BoxID, s p2p.Stream
 	}
 }
 
-// streamConn is a stream with the addresses of a connection.
+// streamConn adapts a stream to net.Conn by adding placeholder addresses.
 type streamConn struct{ p2p.Stream }
 
 func (streamConn) LocalAddr() net.Addr  { return virtualAddr("visitors") }
 func (streamConn) RemoteAddr() net.Addr { return virtualAddr("visitors") }
 
-// clientConn is a connection with the client's address, that tells when it was closed.
+// clientConn is a connection that reports the original client's address and signals when it is
+// closed.
 type clientConn struct {
 	net.Conn
 	clientAddr netip.AddrPort
@@ -136,7 +143,7 @@ func newClientConn(c net.Conn, from netip.AddrPort) *clientConn {
 	return &clientConn{Conn: c, clientAddr: from, closed: make(chan struct{})}
 }
 
-// RemoteAddr is the client's, also behind another box.
+// RemoteAddr returns the client's address, even if another box forwarded the connection.
 func (v *clientConn) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(v.clientAddr) }
 
 func (v *clientConn) Write(b []byte) (int, error) {
@@ -152,10 +159,11 @@ func (v *clientConn) Close() error {
 	return v.Conn.Close()
 }
 
-// closeAfterGrace is closed when the visitor has left, or has had time to.
+// closeAfterGrace returns a channel that is closed when the connection is closed. It closes the
+// connection itself after shutdownGracePeriod.
 func (v *clientConn) closeAfterGrace() <-chan struct{} {
 	done := make(chan struct{})
-	go func() { // ends with its own patience
+	go func() { // ends after shutdownGracePeriod at the latest
 		defer close(done)
 		select {
 		case <-v.closed:
@@ -166,10 +174,11 @@ func (v *clientConn) closeAfterGrace() <-chan struct{} {
 	return done
 }
 
-// shutdownGracePeriod is how long a visitor may stay when the doors close.
+// shutdownGracePeriod is how long a connection may stay open after the listener is closed.
 const shutdownGracePeriod = 10 * time.Second
 
-// newReplayConn is a connection that begins with what was read from it before.
+// newReplayConn returns a connection whose reads return the bytes in read first, and then continue
+// with c.
 func newReplayConn(c net.Conn, read []byte) net.Conn {
 	return &replayConn{Conn: c, r: io.MultiReader(bytes.NewReader(read), c)}
 }
@@ -181,8 +190,8 @@ type replayConn struct {
 
 func (r *replayConn) Read(b []byte) (int, error) { return r.r.Read(b) }
 
-// IsForwarded reports whether a connection, or the one below its TLS, came through the door of
-// another box or a relay.
+// IsForwarded reports whether a connection, or the connection underneath its TLS layer, was
+// forwarded by another box or a relay.
 func IsForwarded(c net.Conn) bool {
 	_, ok := c.LocalAddr().(virtualAddr)
 	return ok

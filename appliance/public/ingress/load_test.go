@@ -20,7 +20,8 @@ import (
 	"redhen/provision/p2p"
 )
 
-// hostPair is two linked boxes on loopback: the door is at the first, the second serves.
+// hostPair is two connected boxes on the loopback interface. The first runs the proxy, and the
+// second serves the requests.
 type hostPair struct{ proxyHost, serverHost *p2p.Host }
 
 func newHostPair(t *testing.T) hostPair {
@@ -58,7 +59,7 @@ func (p hostPair) links() (mill, oak p2p.Link) {
 
 func (p hostPair) waitFor(t *testing.T, what string, cond func() bool) {
 	t.Helper()
-	for begun := time.Now(); !cond(); time.Sleep(20 * time.Millisecond) { // real sockets
+	for begun := time.Now(); !cond(); time.Sleep(20 * time.Millisecond) { // real sockets, so poll in real time
 		if time.Since(begun) > 2*time.Minute {
 			a, b := p.links()
 			t.Fatalf("not within two minutes: %s; links %+v, %+v", what, a, b)
@@ -66,16 +67,17 @@ func (p hostPair) waitFor(t *testing.T, what string, cond func() bool) {
 	}
 }
 
-// startProxy opens the door of the first box, whose address it returns; the second one serves hens.test.
+// startProxy starts a proxy on the first box and returns its address. The second box serves
+// hens.test.
 func (p hostPair) startProxy(t *testing.T, onFlood func(FloodReport)) (at string) {
 	t.Helper()
 	listener := NewListener(func(name string, _ bool) bool { return name == "hens.test" })
 	srv := &http.Server{
 		Handler:  http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, pageMarker) }),
-		ErrorLog: log.New(io.Discard, "", 0), // of those who leave amid a greeting
+		ErrorLog: log.New(io.Discard, "", 0), // clients that disconnect during the handshake are noisy
 	}
 	certificate := newTestCertificate(t, "hens.test")
-	go srv.Serve(tls.NewListener(listener, &tls.Config{Certificates: []tls.Certificate{certificate}})) // ends with Close
+	go srv.Serve(tls.NewListener(listener, &tls.Config{Certificates: []tls.Certificate{certificate}})) // stopped by Close
 	t.Cleanup(func() { srv.Close() })
 	p.serverHost.Handle(ForwardProtocol, p2p.AllowRentedRelays, listener.HandleStream)
 	p.proxyHost.Handle(ForwardProtocol, p2p.AllowRentedRelays, NewListener(func(string, bool) bool { return false }).HandleStream)
@@ -96,7 +98,7 @@ func (p hostPair) startProxy(t *testing.T, onFlood func(FloodReport)) (at string
 	return l.Addr().String()
 }
 
-// dialFrom comes from an address of its own to the door.
+// dialFrom connects to the proxy from the given source address.
 func dialFrom(ctx context.Context, at string, from netip.Addr) (net.Conn, error) {
 	d := net.Dialer{LocalAddr: net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))}
 	c, err := d.DialContext(ctx, "tcp", at)
@@ -106,7 +108,7 @@ func dialFrom(ctx context.Context, at string, from netip.Addr) (net.Conn, error)
 	return c, err
 }
 
-// fetchPage reads the page and stays on the connection until the door hangs up.
+// fetchPage requests the page and returns the start of the response. It leaves the connection open.
 func fetchPage(c net.Conn, name string) (page string, err error) {
 	secure := tls.Client(c, &tls.Config{ServerName: name, InsecureSkipVerify: true})
 	if _, err := fmt.Fprintf(secure, "GET / HTTP/1.1\r\nHost: %s\r\n\r\n", name); err != nil {
@@ -117,8 +119,9 @@ func fetchPage(c net.Conn, name string) (page string, err error) {
 	return string(head[:n]), err
 }
 
-// Rule: whatever strangers do at the door, and a member at the box, the links of the box
-// keep their time, whoever is served stays served, and the circle is told once.
+// TestProxy_SurvivesConnectionFlood floods the proxy with connections while a member box sends
+// invalid streams. The link between the boxes must stay up, visitors must still be served, and the
+// flood must be reported exactly once.
 func TestProxy_SurvivesConnectionFlood(t *testing.T) {
 	if from := netip.MustParseAddr("127.9.9.9"); !canBindTo(from) {
 		t.Fatal("this machine has no addresses but one on loopback")
@@ -139,19 +142,19 @@ func TestProxy_SurvivesConnectionFlood(t *testing.T) {
 				c, err := dialFrom(ctx, at, netip.AddrFrom4([4]byte{127, 1, net, byte(1 + i/50)}))
 				arriving.Done()
 				if err != nil {
-					return // turned away at once
+					return // refused immediately
 				}
 				talk(c)
-				io.Copy(io.Discard, c) // until the door hangs up, or the end
+				io.Copy(io.Discard, c) // wait until the proxy disconnects or the test ends
 			})
 		}
 	}
-	startClients(1, 200, func(c net.Conn) { // visitors
+	startClients(1, 200, func(c net.Conn) { // legitimate visitors
 		if _, err := fetchPage(c, "hens.test"); err == nil {
 			served.Add(1)
 		}
 	})
-	startClients(2, 400, func(c net.Conn) { // slowly
+	startClients(2, 400, func(c net.Conn) { // slow clients
 		for hello := []byte{22, 3, 1, 2, 0, 1, 0, 1, 252}; ctx.Err() == nil; hello = []byte{0} {
 			if _, err := c.Write(hello); err != nil {
 				return
@@ -165,14 +168,14 @@ func TestProxy_SurvivesConnectionFlood(t *testing.T) {
 	startClients(3, 300, func(c net.Conn) { io.WriteString(c, "GET / HTTP/1.1\r\nHost: hens.test\r\n\r\n") })
 	startClients(4, 100, func(c net.Conn) { fetchPage(c, "foxes.test") })
 	arriving.Wait()
-	wg.Go(func() { // one address that comes again and again
+	wg.Go(func() { // one address that reconnects continuously
 		for ctx.Err() == nil {
 			if c, err := dialFrom(ctx, at, netip.MustParseAddr("127.1.5.1")); err == nil {
 				c.Close()
 			}
 		}
 	})
-	wg.Go(func() { // a member that says what nobody understands
+	wg.Go(func() { // a member box that sends garbage
 		for ctx.Err() == nil {
 			if s, err := p.serverHost.Open(ctx, p.proxyHost.Self(), ForwardProtocol); err == nil {
 				s.Write(make([]byte, 32<<10))
@@ -180,7 +183,7 @@ func TestProxy_SurvivesConnectionFlood(t *testing.T) {
 			}
 		}
 	})
-	time.Sleep(5 * time.Second) // a link is given up after three beats of one second
+	time.Sleep(5 * time.Second) // a link drops after three missed one-second heartbeats
 	p.waitFor(t, "visitors are served", func() bool { return served.Load() > 0 })
 	p.waitFor(t, "the circle is told", func() bool { return len(floods) > 0 })
 	millAfter, oakAfter := p.links()
@@ -206,7 +209,7 @@ func TestProxy_SurvivesConnectionFlood(t *testing.T) {
 	t.Logf("%d visitors were served in the crowd; answers of the link took %v", served.Load(), millAfter.RTT)
 }
 
-// canBindTo reports whether the machine has an address.
+// canBindTo reports whether this machine can bind to the address.
 func canBindTo(a netip.Addr) bool {
 	l, err := net.Listen("tcp", netip.AddrPortFrom(a, 0).String())
 	if err != nil {

@@ -16,19 +16,21 @@ import (
 	"redhen/provision/ident"
 )
 
-// A knock finds out whether a box's public door is reached at an address: a handshake
-// of TLS for a name that nobody has, which the door answers with the box's own key.
+// A probe checks whether the proxy of a particular box is reachable at an address. The probe is a
+// TLS handshake for a reserved host name, which the proxy answers with the box's own key.
 const (
 	probeServerName = "knock.redhen.invalid"
 	probeTimeout    = 5 * time.Second
 )
 
-// ErrWrongServer says that something else answers at the address.
+// ErrWrongServer means that a server other than the expected box answers at the address.
 var ErrWrongServer = errors.New("ingress: another one answers there")
 
+// probeServer answers reachability probes.
 type probeServer struct{ tlsConfig *tls.Config }
 
-// newProbeServer makes the certificate that proves the key, for as long as the program runs.
+// newProbeServer creates the self-signed certificate that proves possession of the key. The
+// certificate is used for the lifetime of the process.
 func newProbeServer(key ident.Key) (*probeServer, error) {
 	private := ed25519.NewKeyFromSeed(key.Seed())
 	serial, err := rand.Int(rand.Reader, big.NewInt(1<<62))
@@ -49,10 +51,10 @@ func newProbeServer(key ident.Key) (*probeServer, error) {
 func (k *probeServer) serveProbe(ctx context.Context, c net.Conn) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	tls.Server(c, k.tlsConfig).HandshakeContext(ctx) // whoever knocked sees how it went
+	tls.Server(c, k.tlsConfig).HandshakeContext(ctx) // the prober sees any failure
 }
 
-// Probe returns nil when the box's public door answers at an address.
+// Probe returns nil if the proxy of the given box answers at the address.
 func Probe(ctx context.Context, addr netip.AddrPort, box ident.BoxID) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
@@ -64,7 +66,7 @@ func Probe(ctx context.Context, addr netip.AddrPort, box ident.BoxID) error {
 	defer c.Close()
 	client := tls.Client(c, &tls.Config{
 		ServerName: probeServerName, MinVersion: tls.VersionTLS13,
-		InsecureSkipVerify: true, // the key is looked at instead
+		InsecureSkipVerify: true, // VerifyConnection checks the key instead
 		VerifyConnection: func(s tls.ConnectionState) error {
 			key, ok := s.PeerCertificates[0].PublicKey.(ed25519.PublicKey)
 			if !ok || !key.Equal(box.PublicKey()) {

@@ -12,7 +12,7 @@ import (
 	"redhen/provision/statedir"
 )
 
-// loadOrCreateKey reads the key of a relay, and makes one at the first start.
+// loadOrCreateKey reads the relay's key from dir. It generates the key on the first start.
 func loadOrCreateKey(dir string) (ident.Key, error) {
 	path := filepath.Join(dir, statedir.KeyFile)
 	b, err := atomicfile.Read(path, 4<<10)

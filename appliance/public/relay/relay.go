@@ -1,5 +1,6 @@
-// Package relay is the program for a rented server: it passes on what boxes behind routers send each
-// other, and brings visitors to them. It belongs to no circle, and can read nothing of what it passes on.
+// Package relay implements the program that runs on a rented server. It relays traffic between
+// boxes that are behind NAT routers, and forwards visitors from the internet to those boxes. A
+// relay belongs to no circle and cannot decrypt any of the traffic that it forwards.
 package relay
 
 import (
@@ -22,23 +23,24 @@ import (
 	"redhen/provision/statedir"
 )
 
-// metricsHeaderTimeout is how long a request for metrics may take to arrive.
+// metricsHeaderTimeout is the time allowed for reading the headers of a metrics request.
 const metricsHeaderTimeout = 15 * time.Second
 
-// Config says how a rented relay runs. Dir and Circles are needed.
+// Config configures a relay. StateDir and AllowedCircles are required.
 type Config struct {
-	StateDir       string           // where its key is kept
-	P2PPort        int              // TCP and UDP port; 0 = any free one
-	ListenIP       netip.Addr       // the one address to listen on; zero = all of the machine
-	AllowedCircles []ident.CircleID // which its operator allows
-	DailyByteLimit int64            // bytes passed on for each circle in a day; 0 = no bound
-	MetricsAddr    string           // where Prometheus finds figures, "host:port"; "" = nowhere
-	HTTPSAddr      string           // where visitors come in, "host:port"; "" = nowhere
-	HTTPAddr       string           // where visitors are led from to HTTPS, "host:port"; "" = nowhere
-	Logger         *slog.Logger     // nil = none
+	StateDir       string           // holds the relay's key
+	P2PPort        int              // TCP and UDP; 0 picks a free port
+	ListenIP       netip.Addr       // zero listens on all addresses of the machine
+	AllowedCircles []ident.CircleID // the circles that the operator lets use the relay
+	DailyByteLimit int64            // bytes forwarded per circle and day; 0 means no limit
+	MetricsAddr    string           // host:port for Prometheus metrics; "" disables them
+	HTTPSAddr      string           // host:port for visitors; "" disables it
+	HTTPAddr       string           // host:port that redirects visitors to HTTPS; "" disables it
+	Logger         *slog.Logger     // nil discards logs
 }
 
-// Relay passes on what the boxes of some circles send each other, and belongs to none.
+// Relay forwards traffic between the boxes of the allowed circles. It is not a member of any
+// circle.
 type Relay struct {
 	cfg             Config
 	host            *p2p.Host
@@ -47,7 +49,7 @@ type Relay struct {
 	unlockStateDir  func()
 }
 
-// Open opens the ports of a relay.
+// Open creates a relay and opens its listeners.
 func Open(cfg Config) (*Relay, error) {
 	if cfg.StateDir == "" || len(cfg.AllowedCircles) == 0 {
 		return nil, errors.New("a relay needs a state directory and a circle")
@@ -86,10 +88,10 @@ func (r *Relay) openListeners() error {
 	return r.openVisitorListeners(key)
 }
 
-// IDAndPort returns what boxes call the relay, and the port where it listens.
+// IDAndPort returns the ID by which boxes address the relay, and its peer-to-peer port.
 func (r *Relay) IDAndPort() (ident.BoxID, int) { return r.host.Self(), r.host.Port() }
 
-// Run relays until ctx ends.
+// Run relays traffic until ctx is done.
 func (r *Relay) Run(ctx context.Context) error {
 	defer r.unlockStateDir()
 	group, ctx := errgroup.WithContext(ctx)
@@ -120,7 +122,8 @@ func (r *Relay) close() {
 	r.unlockStateDir()
 }
 
-// metricsHandler serves what a relay's operator may know: how many boxes of which circle.
+// metricsHandler serves the metrics that a relay's operator may see, such as the number of boxes in
+// each circle.
 func (r *Relay) metricsHandler() http.Handler {
 	reg := prometheus.NewRegistry()
 	reg.MustRegister(tenantMetrics{r.host}, collectors.NewGoCollector(),
@@ -133,12 +136,13 @@ func (r *Relay) metricsHandler() http.Handler {
 	return promhttp.HandlerFor(reg, promhttp.HandlerOpts{})
 }
 
+// tenantMetrics is a Prometheus collector for the usage of each circle.
 type tenantMetrics struct{ host *p2p.Host }
 
-// Describe sends nothing: the circles are not known beforehand.
+// Describe sends no descriptors, because the circles are not known in advance.
 func (tenantMetrics) Describe(chan<- *prometheus.Desc) {}
 
-// Collect tells of each circle that has shown itself.
+// Collect sends the metrics of each circle that has identified itself to the relay.
 func (t tenantMetrics) Collect(ch chan<- prometheus.Metric) {
 	gauge := func(name, help string, v float64, circle ident.CircleID) {
 		ch <- prometheus.MustNewConstMetric(prometheus.NewDesc("redhen_relay_"+name, help, []string{"circle"}, nil),

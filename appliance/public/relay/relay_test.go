@@ -11,7 +11,8 @@ import (
 	"redhen/provision/ident"
 )
 
-// Rule: a relay keeps its name over a restart, runs once on a directory, and tells figures.
+// TestRelay_KeepsIDAndServesMetrics checks that a relay keeps its ID across a restart, locks its
+// state directory, and serves metrics.
 func TestRelay_KeepsIDAndServesMetrics(t *testing.T) {
 	cfg := Config{
 		StateDir: t.TempDir(), ListenIP: netip.MustParseAddr("127.0.0.1"), MetricsAddr: "127.0.0.1:0",

@@ -18,28 +18,28 @@ import (
 	"redhen/provision/ident"
 )
 
-// visitorListeners is where visitors of the circles come in at a relay. The relay reads whom
-// they ask for, and passes on what it cannot read.
+// visitorListeners holds the listeners on which a relay accepts visitors of the circles. The relay
+// reads the TLS server name and forwards the encrypted bytes.
 type visitorListeners struct {
-	httpsListener, httpListener net.Listener // nil: closed
+	httpsListener, httpListener net.Listener // nil if not listening
 	failures                    []ListenFailure
 	proxy                       *ingress.Proxy
 }
 
-// ListenFailure is a door of a relay that could not be opened, and why.
+// ListenFailure describes a listener that the relay could not open, and the reason.
 type ListenFailure struct {
 	Addr string // host:port
 	Err  error
 }
 
 const (
-	maxRedirectConns       = 256 // connections at a time that are led to the encrypted door
+	maxRedirectConns       = 256 // concurrent connections to the HTTP redirect listener
 	redirectTimeout        = 5 * time.Second
-	maxRedirectHeaderBytes = 8 << 10 // bytes
+	maxRedirectHeaderBytes = 8 << 10 // in bytes
 )
 
-// openVisitorListeners opens the doors for visitors. A relay whose ports are taken, or that may
-// not open them, goes on without.
+// openVisitorListeners opens the listeners for visitors. If a port is in use or the relay is not
+// permitted to bind it, the relay runs without that listener.
 func (r *Relay) openVisitorListeners(key ident.Key) (err error) {
 	if r.cfg.HTTPSAddr == "" {
 		return nil
@@ -75,8 +75,8 @@ func (v *visitorListeners) close() {
 	}
 }
 
-// VisitorAddr returns where visitors come in, "" when nowhere, and the doors that could not
-// be opened.
+// VisitorAddr returns the address of the HTTPS listener for visitors, or "" if there is none. It
+// also returns the listeners that could not be opened.
 func (r *Relay) VisitorAddr() (addr string, failures []ListenFailure) {
 	if r.visitors.httpsListener != nil {
 		addr = r.visitors.httpsListener.Addr().String()
@@ -84,25 +84,26 @@ func (r *Relay) VisitorAddr() (addr string, failures []ListenFailure) {
 	return addr, r.visitors.failures
 }
 
-// ServesHost reports whether a circle here has asked for the visitors of a name.
+// ServesHost reports whether a circle has asked the relay to forward visitors for the host name.
 func (r *Relay) ServesHost(name string) bool {
 	return r.routeHost(name).IsKnownHost
 }
 
-// routeHost says which boxes serve a name: those of the house that it names, then the others
-// of the circle, which know the same people. A circle may have more sites than a box can name: whatever
-// lies right below its name goes to it.
+// routeHost returns the boxes that serve a host name. The boxes of the house that the name refers
+// to come first. The circle's other boxes follow, because they have the same user accounts. A
+// circle may have more sites than a box can announce, so every direct subdomain of the circle's
+// domain is routed to the circle.
 func (r *Relay) routeHost(name string) ingress.Route {
 	house, others, known := r.host.BoxesForHostname(name)
 	if _, circle, _ := strings.Cut(name, "."); !known && r.host.IsCircleHostname(circle) {
 		if house, others, known = r.host.BoxesForHostname(circle); len(house) > 0 {
-			return ingress.Route{} // it lies below a house
+			return ingress.Route{} // subdomains of a house are not routed
 		}
 	}
 	return ingress.Route{IsKnownHost: known, Boxes: append(house, others...), NumPreferred: len(house), IsSite: !r.host.IsCircleHostname(name)}
 }
 
-// serveVisitors takes visitors until ctx ends.
+// serveVisitors accepts visitors until ctx is done.
 func (r *Relay) serveVisitors(ctx context.Context, group *errgroup.Group) {
 	v := &r.visitors
 	if v.httpsListener != nil {
@@ -125,8 +126,8 @@ func (r *Relay) serveVisitors(ctx context.Context, group *errgroup.Group) {
 	})
 }
 
-// redirectHandler sends who asks in clear to where it is encrypted; so goes an authority that
-// looks whether a circle holds its name (RFC 8555 §8.3).
+// redirectHandler redirects plain HTTP requests to HTTPS. That includes the requests by which a
+// certificate authority validates a circle's domain (RFC 8555 §8.3).
 func (r *Relay) redirectHandler() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		host := ingress.RequestHost(q)
@@ -139,8 +140,8 @@ func (r *Relay) redirectHandler() http.Handler {
 	})
 }
 
-// reportFlood has the diary of each circle that visitors come to through this relay say
-// that strangers crowd it. One box of a circle is enough.
+// reportFlood records a connection flood in the event log of each circle that receives visitors
+// through this relay. It is enough to reach one box per circle.
 func (r *Relay) reportFlood(f ingress.FloodReport) {
 	r.cfg.Logger.Warn("visitors turned away", "number", f.Refused)
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)

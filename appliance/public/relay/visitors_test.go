@@ -25,7 +25,7 @@ import (
 	"redhen/provision/roster"
 )
 
-// testBox is a box behind a relay that serves one page at hens.test, no more.
+// testBox is a minimal box behind a relay. It serves a single page at hens.test.
 type testBox struct {
 	circle      ident.CircleID
 	rosterChain [][]byte
@@ -70,12 +70,12 @@ func newTestBox(t *testing.T, page string) *testBox {
 	h.listener = ingress.NewListener(func(name string, _ bool) bool { return name == "hens.test" })
 	srv := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, page) })}
 	certificate := tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private}
-	go srv.Serve(tls.NewListener(h.listener, &tls.Config{Certificates: []tls.Certificate{certificate}})) // ends with Close
+	go srv.Serve(tls.NewListener(h.listener, &tls.Config{Certificates: []tls.Certificate{certificate}})) // stopped by Close
 	t.Cleanup(func() { srv.Close() })
 	return h
 }
 
-// connectToRelay has the box use a relay, until the test ends.
+// connectToRelay connects the box to the relay until the test ends.
 func (h *testBox) connectToRelay(t *testing.T, relay *Relay) *p2p.Host {
 	t.Helper()
 	host, err := p2p.New(p2p.Config{Key: h.key, ListenIP: netip.MustParseAddr("127.0.0.1")})
@@ -103,8 +103,9 @@ func runInBackground(t *testing.T, run func(context.Context) error) {
 	t.Cleanup(func() { cancel(); wg.Wait() })
 }
 
-// Rule: a relay brings visitors of a name to the box that serves it, which alone reads
-// what they say; in clear it says only where to ask; others it does not know.
+// TestRelay_ForwardsVisitors checks that a relay forwards visitors to the box that serves the host
+// name, and that TLS terminates at that box. Over plain HTTP the relay only redirects. It rejects
+// unknown host names.
 func TestRelay_ForwardsVisitors(t *testing.T) {
 	content := strings.Repeat("the hens sleep. ", 20_000)
 	h := newTestBox(t, content)
@@ -181,7 +182,8 @@ func TestRelay_ForwardsVisitors(t *testing.T) {
 	}
 }
 
-// Rule: a relay whose ports are taken goes on without visitors, and tells.
+// TestRelay_RunsWhenVisitorPortsAreInUse checks that a relay whose ports are in use runs without
+// those listeners and reports the failures.
 func TestRelay_RunsWhenVisitorPortsAreInUse(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -212,7 +214,7 @@ func TestRelay_RunsWhenVisitorPortsAreInUse(t *testing.T) {
 	}
 }
 
-// waitFor waits for something on real sockets.
+// waitFor polls in real time until cond is true. It fails the test after a minute.
 func waitFor(t *testing.T, what string, cond func() bool) {
 	t.Helper()
 	const timeout = time.Minute
@@ -223,7 +225,8 @@ func waitFor(t *testing.T, what string, cond func() bool) {
 	}
 }
 
-// checkMetrics expects what the operator reads while one box is connected, and somebody was turned away.
+// checkMetrics checks the metrics for a relay that has one connected box and has refused at least
+// one visitor.
 func checkMetrics(t *testing.T, r *Relay, id ident.CircleID) {
 	t.Helper()
 	resp, err := http.Get("http://" + r.metricsListener.Addr().String())

@@ -12,10 +12,11 @@ import (
 	"redhen/provision/seed"
 )
 
-// retryDelay is how long it waits before what did not work is tried once more.
+// retryDelay is the delay before a failed action is retried.
 const retryDelay = 15 * time.Second
 
-// joinCircle asks until it is let in, or is refused for good.
+// joinCircle asks to join the circle with the ticket from the SD card. It retries until the box is
+// admitted or permanently refused.
 func (s *Setup) joinCircle(ctx context.Context, sd seed.Seed) {
 	ctx, cancel := s.cancelWhenClaimed(ctx)
 	defer cancel()
@@ -48,11 +49,11 @@ func (s *Setup) joinCircle(ctx context.Context, sd seed.Seed) {
 	}
 }
 
-// updateJoinProgress puts the progress of joining into words.
+// updateJoinProgress updates the state with the progress of joining.
 func (s *Setup) updateJoinProgress(p pair.JoinProgress) {
 	var netProblem NetworkProblem
 	if p.Err != nil && s.cfg.NetworkProblem != nil {
-		netProblem = s.cfg.NetworkProblem() // a friend is not to blame for a cable that is not in
+		netProblem = s.cfg.NetworkProblem() // report a local network problem rather than blaming the friend's box
 	}
 	s.updateState(func(st *State) {
 		st.CircleName, st.VerificationWords = p.CircleName, p.VerificationWords
@@ -76,7 +77,7 @@ func (s *Setup) updateJoinProgress(p pair.JoinProgress) {
 	})
 }
 
-// createCircle begins the circle that the card names.
+// createCircle creates the circle that the SD card describes.
 func (s *Setup) createCircle(ctx context.Context, sd seed.Seed) {
 	s.setStage(StageCreatingCircle, Message{key: "founding"})
 	place := circle.BoxLocation{House: sd.HouseName, Box: sd.BoxName}
@@ -100,18 +101,18 @@ func (s *Setup) createCircle(ctx context.Context, sd seed.Seed) {
 	}
 }
 
-// handleResetRequest sets the password of this box's keeper anew, when the card asks for that: who
-// can put a file on the card has the box in hand. Without a password on the card it is
-// asked for on the page.
+// handleResetRequest resets the password of this box's keeper if the SD card requests it. Anyone
+// who can put a file on the card has physical access to the box. If the card has no new password,
+// the web UI asks for one.
 func (s *Setup) handleResetRequest(ctx context.Context) {
 	sd := s.Seed()
 	switch {
 	case !sd.PasswordReset.Requested:
 		return
 	case !s.cfg.Circle.IsClaimed():
-		s.updateSeed(func(sd *seed.Seed) { sd.PasswordReset = seed.PasswordReset{} }) // there is nobody yet
+		s.updateSeed(func(sd *seed.Seed) { sd.PasswordReset = seed.PasswordReset{} }) // there is no account yet
 		return
-	case s.cfg.SelfBox().Gift: // kept by its giver, whose password is none of the card's business
+	case s.cfg.SelfBox().Gift: // the giver is still the keeper, and the card must not reset that password
 		s.updateSeed(func(sd *seed.Seed) { sd.PasswordReset = seed.PasswordReset{} })
 		s.addProblem(Problem{messageKey: "no-keeper"})
 		return
@@ -137,7 +138,8 @@ func (s *Setup) handleResetRequest(ctx context.Context) {
 	}
 }
 
-// ResetKeeperPassword sets the password of this box's keeper by the card's word, once.
+// ResetKeeperPassword sets the password of this box's keeper, as the SD card requested, and then
+// clears the request.
 func (s *Setup) ResetKeeperPassword(ctx context.Context, password string) error {
 	login, err := s.KeeperLogin()
 	if err != nil {
@@ -152,7 +154,7 @@ func (s *Setup) ResetKeeperPassword(ctx context.Context, password string) error 
 	return nil
 }
 
-// KeeperLogin returns the login name of whoever keeps this box.
+// KeeperLogin returns the login name of this box's keeper.
 func (s *Setup) KeeperLogin() (string, error) {
 	accounts, err := s.cfg.Circle.Accounts()
 	if err != nil {

@@ -7,13 +7,13 @@ import (
 	"redhen/provision/seed"
 )
 
-// wipeCardWhenDone leaves the settings on the card, for whoever corrects a wrong letter there, until
-// the box is in a circle or has run for a month. Then it wipes their secrets.
+// wipeCardWhenDone wipes the secrets from the SD card once the box is in a circle or has run for a
+// month. Until then the settings stay on the card, so that a user can correct a typo there.
 func (s *Setup) wipeCardWhenDone(ctx context.Context) {
 	if s.cfg.Card == nil {
 		return
 	}
-	claimedAtStart := s.cfg.Circle.IsClaimed() // then a file that is not understood is a new one
+	claimedAtStart := s.cfg.Circle.IsClaimed() // if so, an unparsable file is new and is not wiped
 	day := time.NewTicker(24 * time.Hour)
 	defer day.Stop()
 	for {
@@ -32,7 +32,8 @@ func (s *Setup) wipeCardWhenDone(ctx context.Context) {
 	}
 }
 
-// runCardOperation does something with the card and what is kept of it, and notes what goes wrong.
+// runCardOperation runs an operation on the SD card and the stored settings while holding mu. It
+// logs and records the problems that the operation returns.
 func (s *Setup) runCardOperation(op func() []seed.Problem) {
 	s.mu.Lock()
 	problems := op()

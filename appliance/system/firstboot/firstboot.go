@@ -1,7 +1,9 @@
-// Package firstboot does what the settings on a card ask of a box: begin a circle, join
-// one with a gift's ticket, set a forgotten password. It goes on in the background for
-// as long as it takes, and says in words how far it is. Nothing that is on a card keeps
-// a box from running.
+// Package firstboot carries out the settings that a box finds on its SD card. The settings can ask
+// the box to create a circle, to join one, or to reset a forgotten password. To join, the box uses
+// the ticket (an invitation) of a gift, which is a box that was prepared for someone else.
+//
+// The work continues in the background for as long as it takes, and its progress is available as
+// translatable messages. Nothing on a card can prevent the box from running.
 package firstboot
 
 import (
@@ -22,7 +24,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Circle is what a card can ask for; *circle.Circle does it.
+// Circle lists the operations that an SD card can request. [circle.Circle] implements it.
 type Circle interface {
 	IsClaimed() bool
 	Accounts() ([]circlestate.Account, error)
@@ -33,74 +35,76 @@ type Circle interface {
 
 var _ Circle = (*circle.Circle)(nil)
 
-// Config is what a Start works with. All but Card, Found and Logger are needed.
+// Config configures a [Setup]. All fields except Card, BootFaults, NetworkProblem and Logger are
+// required.
 type Config struct {
-	Card           seed.Volume // the card's FAT partition; nil: there is none
-	SeedStore      seed.Store  // where the settings are kept
+	Card           seed.Volume // FAT partition of the SD card; nil if there is none
+	SeedStore      seed.Store  // stores the imported settings
 	Circle         Circle
-	SelfBox        func() roster.Box      // this box in the roster, zero while it is in no circle
-	CircleChanged  func() <-chan struct{} // closed at the next change of the circle
-	BootFaults     []layout.Fault         // what the start of the system found wrong
-	NetworkProblem func() NetworkProblem  // why this box is on no network; nil: it always is on one
-	Logger         *slog.Logger           // nil: none
+	SelfBox        func() roster.Box      // this box's roster entry; zero outside a circle
+	CircleChanged  func() <-chan struct{} // the channel is closed when the circle next changes
+	BootFaults     []layout.Fault         // problems found while the system booted
+	NetworkProblem func() NetworkProblem  // why the box is offline; nil means it never is
+	Logger         *slog.Logger           // nil discards logs
 }
 
-// NetworkProblem is what keeps a box from every network; zero is nothing.
+// NetworkProblem describes why a box has no network connection. The zero value means that there is
+// no problem.
 type NetworkProblem struct {
-	MessageKey  string // of the file of words
-	MessageArgs []any  // fills in its text
+	MessageKey  string // key in the message catalog
+	MessageArgs []any  // arguments of the message
 }
 
-// Stage is what a Start is about.
+// Stage is the stage that the first-boot setup has reached.
 type Stage string
 
-// What a Start can be about. The texts are shown by --json and never change.
+// The stages of the setup. The values appear in the output of --json and must never change.
 const (
-	StageIdle                Stage = ""          // the card asked for nothing, or all is done
-	StageSearching           Stage = "looking"   // for the giver's box
-	StageAwaitingApproval    Stage = "waiting"   // for the giver's yes
-	StageJoining             Stage = "entering"  // let in; the circle's records are on their way
-	StageCreatingCircle      Stage = "founding"  // a circle begins
-	StageNeedsPassword       Stage = "named"     // names are known; a person must choose a password
-	StageRefused             Stage = "refused"   // it did not work, and will not by itself
+	StageIdle                Stage = ""          // the card requested nothing, or everything is done
+	StageSearching           Stage = "looking"   // searching for the giver's box
+	StageAwaitingApproval    Stage = "waiting"   // waiting for the giver to approve
+	StageJoining             Stage = "entering"  // admitted, and receiving the circle state
+	StageCreatingCircle      Stage = "founding"  // creating a new circle
+	StageNeedsPassword       Stage = "named"     // the names are known, but a user must choose a password
+	StageRefused             Stage = "refused"   // failed, and will not be retried
 	StageResettingPassword   Stage = "resetting" // a password is being set
-	StageAwaitingNewPassword Stage = "ask-reset" // a new password may be chosen on the page, with the code
+	StageAwaitingNewPassword Stage = "ask-reset" // a user with the code may choose a password in the web UI
 )
 
-// State is how far a Start is.
+// State is the progress of the first-boot setup.
 type State struct {
 	Stage             Stage
-	EnglishMessage    string                  // what the box does now, whether anything is lost, what to do, in English; empty for Nothing
-	Message           Message                 // the same for a page
-	CircleName        string                  // that it is about to join, once known
-	VerificationWords []pair.VerificationWord // both sides show the same, while Waiting
-	Problems          []Problem               // with the card
-	PresetNames       PresetNames             // for forms
-	IsGift            bool                    // the box was made for somebody; see Setup.IsGift
-	HasClaimCode      bool                    // the code on their paper opens it
+	EnglishMessage    string                  // what is happening, what is lost, what to do; empty when idle
+	Message           Message                 // the same message, translatable for the web UI
+	CircleName        string                  // the circle that the box is joining, once known
+	VerificationWords []pair.VerificationWord // shown on both sides while waiting for approval
+	Problems          []Problem               // problems with the SD card
+	PresetNames       PresetNames             // used to prefill forms
+	IsGift            bool                    // the box was prepared for someone; see [Setup.IsGift]
+	HasClaimCode      bool                    // the recipient's printed code claims the box
 }
 
-// IsGiftJoining reports whether the box is a gift on its way to its giver's circle: whoever has it
-// in hand need only wait.
+// IsGiftJoining reports whether the box is a gift that is still joining its giver's circle. The
+// recipient only has to wait.
 func (st State) IsGiftJoining() bool {
 	return st.IsGift && (st.Stage == StageSearching || st.Stage == StageAwaitingApproval || st.Stage == StageJoining)
 }
 
-// PresetNames are those that a card gives; each may be empty.
+// PresetNames holds the names from the SD card. Each of them may be empty.
 type PresetNames struct{ Circle, House, Box, Keeper string }
 
-// Setup carries out what a card says. It is safe for concurrent use.
+// Setup carries out the settings from an SD card. It is safe for concurrent use.
 type Setup struct {
 	cfg Config
 
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	seed    seed.Seed
 	state   State
 	changed chan struct{}
 }
 
-// Open takes the settings of the card over, and wipes its secrets. What is wrong with
-// the card becomes a problem in the State.
+// Open imports the settings from the SD card. Problems with the card are recorded in the [State].
+// [Setup.Run] wipes the secrets from the card later.
 func Open(cfg Config) *Setup {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -138,14 +142,14 @@ func (s *Setup) presetNames() PresetNames {
 	return PresetNames{Circle: s.seed.CircleName, House: s.seed.HouseName, Box: s.seed.BoxName, Keeper: s.seed.KeeperLogin}
 }
 
-// Seed returns the settings, secrets included.
+// Seed returns the settings, including secrets.
 func (s *Setup) Seed() seed.Seed {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.seed
 }
 
-// State returns how far it is. It is its caller's.
+// State returns a snapshot of the progress. The caller owns the returned value.
 func (s *Setup) State() State {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -155,13 +159,14 @@ func (s *Setup) State() State {
 	return st
 }
 
-// Changed is closed at the next change of the State.
+// Changed returns a channel that is closed at the next change of the [State].
 func (s *Setup) Changed() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.changed
 }
 
+// updateState applies fn to the state and signals the change.
 func (s *Setup) updateState(fn func(*State)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -170,7 +175,7 @@ func (s *Setup) updateState(fn func(*State)) {
 	s.changed = make(chan struct{})
 }
 
-// setStage replaces what it is about.
+// setStage sets the stage and its message, and clears the verification words.
 func (s *Setup) setStage(stage Stage, t Message) {
 	s.updateState(func(st *State) {
 		st.Stage, st.VerificationWords = stage, nil
@@ -182,15 +187,15 @@ func (st *State) setMessage(t Message) {
 	st.Message, st.EnglishMessage = t, t.Translate(i18n.English())
 }
 
-// Message is a sentence in any language; zero is none.
+// Message is a translatable message. The zero value is the empty message.
 type Message struct {
-	key            string // "start.KEY"
+	key            string // the message key is "start.KEY"
 	args           []any
-	reason         *circle.Explanation // fills in {why}
-	networkProblem NetworkProblem      // is said instead
+	reason         *circle.Explanation // fills the {why} placeholder
+	networkProblem NetworkProblem      // if set, it is shown instead of this message
 }
 
-// Translate says it in a language.
+// Translate returns the message in the language of w.
 func (t Message) Translate(w *i18n.Translator) string {
 	if t.networkProblem.MessageKey != "" {
 		return w.Translate(t.networkProblem.MessageKey, t.networkProblem.MessageArgs...)
@@ -205,8 +210,8 @@ func (t Message) Translate(w *i18n.Translator) string {
 	return w.Translate("start."+t.key, args...)
 }
 
-// updateSeed changes the settings and keeps them. When that fails, the box asks for the same
-// again after its next start, which does no harm.
+// updateSeed applies fn to the settings and saves them. If saving fails, the box repeats the same
+// request after its next start, which is harmless.
 func (s *Setup) updateSeed(fn func(*seed.Seed)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -220,22 +225,23 @@ func (s *Setup) updateSeed(fn func(*seed.Seed)) {
 	}
 }
 
-// HasClaimCode reports whether the card came with a claim code on paper.
+// HasClaimCode reports whether the SD card came with a printed claim code.
 func (s *Setup) HasClaimCode() bool { return s.Seed().ClaimHash != "" }
 
-// IsGift reports whether the box was made for somebody: no other code than that on their
-// paper opens it, and none at all while that cannot be read from the card.
+// IsGift reports whether the box was prepared for someone. Only the recipient's printed code can
+// claim such a box. If the code cannot be read from the SD card, no code can.
 func (s *Setup) IsGift() bool { return s.HasClaimCode() || s.Seed().ClaimBlocked }
 
-// MatchesClaimCode reports whether code is the one that came with the card.
+// MatchesClaimCode reports whether code is the claim code that came with the SD card.
 func (s *Setup) MatchesClaimCode(code string) bool { return s.Seed().MatchesClaimCode(code) }
 
-// ClearClaimCode forgets the claim code: it has done its work.
+// ClearClaimCode discards the claim code after the recipient has used it.
 func (s *Setup) ClearClaimCode() {
 	s.updateSeed(func(sd *seed.Seed) { sd.ClaimHash, sd.ClaimBlocked = "", false })
 }
 
-// Run does what the card asks for, until it is done or ctx ends; it returns nil.
+// Run carries out the requests on the SD card until they are done or ctx is done. It always returns
+// nil.
 func (s *Setup) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -254,7 +260,8 @@ func (s *Setup) Run(ctx context.Context) error {
 	return nil
 }
 
-// cleanUpWhenClaimed forgets what is used up once the box is in a circle, whoever saw to that.
+// cleanUpWhenClaimed waits until the box is in a circle, by whatever means, and then discards the
+// settings that are no longer needed.
 func (s *Setup) cleanUpWhenClaimed(ctx context.Context) {
 	for {
 		changed := s.cfg.CircleChanged()
@@ -276,10 +283,11 @@ func (s *Setup) cleanUpWhenClaimed(ctx context.Context) {
 	}
 }
 
-// cancelWhenClaimed gives a context that ends when the box gets into a circle by another way.
+// cancelWhenClaimed returns a context that is cancelled when the box becomes part of a circle by
+// any means.
 func (s *Setup) cancelWhenClaimed(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
-	go func() { // ends with ctx
+	go func() { // ends when ctx is done
 		for {
 			changed := s.cfg.CircleChanged()
 			if s.cfg.Circle.IsClaimed() {
@@ -296,7 +304,7 @@ func (s *Setup) cancelWhenClaimed(ctx context.Context) (context.Context, context
 	return ctx, cancel
 }
 
-// sleepContext waits, and reports whether ctx still holds.
+// sleepContext waits for d. It returns false if ctx is done first.
 func sleepContext(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()

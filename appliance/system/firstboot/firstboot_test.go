@@ -20,17 +20,17 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// fakeCircle is a circle without other boxes. It takes what it is told to take.
+// fakeCircle is a circle without other boxes. It records the calls and returns preset results.
 type fakeCircle struct {
-	mu            sync.Mutex // guards what follows
+	mu            sync.Mutex // guards the fields below
 	claimed       bool
 	self          roster.Box
 	createCalls   []string
 	joinCalls     []seed.Seed
 	resetCalls    []string
-	nextErrs      []error // answers, one a call; then nil
+	nextErrs      []error // one result per call; nil once they are used up
 	progressSteps []pair.JoinProgress
-	blockJoin     bool // JoinGift waits for its context
+	blockJoin     bool // makes JoinGift block until its context is done
 	changed       chan struct{}
 }
 
@@ -62,7 +62,7 @@ func (f *fakeCircle) Accounts() ([]circlestate.Account, error) {
 	return []circlestate.Account{{ID: "a", Name: "anna"}, {ID: "b", Name: "ben"}}, nil
 }
 
-// recordCall notes a call and returns the next error.
+// recordCall records a call and returns the next preset error.
 func (f *fakeCircle) recordCall(record func()) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -104,7 +104,7 @@ func (f *fakeCircle) ResetPassword(_ context.Context, login, password string) er
 	return f.recordCall(func() { f.resetCalls = append(f.resetCalls, login+"/"+password) })
 }
 
-// testBox is a card and a box that can be started again.
+// testBox is a box with an SD card. It can be started repeatedly.
 type testBox struct {
 	t                 *testing.T
 	cardDir, stateDir string
@@ -122,7 +122,7 @@ func newTestBox(t *testing.T, files map[string]string) *testBox {
 	return b
 }
 
-// start runs the box until what can happen has happened; stop ends it.
+// start starts the box and waits until all its goroutines are blocked. Calling stop shuts it down.
 func (b *testBox) start() (s *Setup, stop func()) {
 	b.t.Helper()
 	s = Open(Config{
@@ -142,7 +142,7 @@ func (b *testBox) start() (s *Setup, stop func()) {
 	}
 }
 
-// checkStage checks a state.
+// checkStage checks the current stage, and that its message contains text.
 func checkStage(t *testing.T, s *Setup, stage Stage, text string) {
 	t.Helper()
 	if st := s.State(); st.Stage != stage || !strings.Contains(st.EnglishMessage, text) || stage != StageIdle && st.EnglishMessage == "" {
@@ -182,7 +182,7 @@ func TestSetup_CreatesCircleFromCard(t *testing.T) {
 	})
 }
 
-// checkSecretWiped ends the test when a text is on the card or among the settings.
+// checkSecretWiped fails the test if the secret is on the SD card or in the stored settings.
 func checkSecretWiped(t *testing.T, b *testBox, secret string) {
 	t.Helper()
 	for _, dir := range []string{b.cardDir, b.stateDir} {
@@ -209,7 +209,7 @@ func TestSetup_WaitsForUserWithoutPassword(t *testing.T) {
 			t.Errorf("names %+v", got)
 		}
 		changed := s.Changed()
-		b.circle.markClaimed() // somebody did it on the page
+		b.circle.markClaimed() // a user created the circle in the web UI
 		<-changed
 		checkStage(t, s, StageIdle, "")
 	})
@@ -226,7 +226,7 @@ func TestSetup_GiftJoinsAutomatically(t *testing.T) {
 		if !s.HasClaimCode() || !s.MatchesClaimCode("abcd 2345") || s.MatchesClaimCode("ABCD-2346") {
 			t.Error("the code of the gift card is not known")
 		}
-		stop() // the power goes, and comes back
+		stop() // simulates a power cut
 		b.circle.progressSteps = append(b.circle.progressSteps, pair.JoinProgress{Err: errors.New("no link")})
 		s, stop = b.start()
 		checkStage(t, s, StageSearching, "does not answer yet")
@@ -291,7 +291,8 @@ func TestSetup_GiftWithoutNamesDoesNotJoin(t *testing.T) {
 	})
 }
 
-// A person may begin a circle while the box looks for its giver: it then stops looking.
+// TestSetup_StopsSearchingWhenClaimed checks that the box stops searching for its giver when a user
+// creates a circle on it.
 func TestSetup_StopsSearchingWhenClaimed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newTestBox(t, map[string]string{"redhen.toml": string(seed.EncodeTOML(newGiftSeed(t)))})
@@ -332,14 +333,14 @@ func TestSetup_ResetsPasswordFromCard(t *testing.T) {
 
 func TestSetup_AsksForNewPasswordInWebUI(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for _, content := range []string{"please\n", "password: password\n"} { // none, and one that everybody tries
+		for _, content := range []string{"please\n", "password: password\n"} { // no password, and a very common one
 			b := newTestBox(t, map[string]string{"redhen-reset.txt": content})
 			b.circle.claimed, b.circle.self.Keeper = true, "a"
 			b.circle.nextErrs = []error{account.ErrWeakPassword}
 			s, stop := b.start()
 			checkStage(t, s, StageAwaitingNewPassword, "with the code")
 			stop()
-			s, stop = b.start() // it is still asked for after a restart
+			s, stop = b.start() // the request survives a restart
 			checkStage(t, s, StageAwaitingNewPassword, "with the code")
 			b.circle.nextErrs = nil
 			if err := s.ResetKeeperPassword(t.Context(), "five white hens"); err != nil {
@@ -354,8 +355,9 @@ func TestSetup_AsksForNewPasswordInWebUI(t *testing.T) {
 	})
 }
 
-// Who holds a gift in hand must not set the password of the friend who gave it, and a
-// fresh box has no password to forget.
+// TestSetup_IgnoresResetOnGiftOrNewBox checks two reset requests that must be ignored. The
+// recipient of a gift must not be able to set the giver's password, and a new box has no password
+// to reset.
 func TestSetup_IgnoresResetOnGiftOrNewBox(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newTestBox(t, map[string]string{"redhen-reset.txt": "password: three brown hens\n"})
@@ -376,7 +378,8 @@ func TestSetup_IgnoresResetOnGiftOrNewBox(t *testing.T) {
 	})
 }
 
-// Whatever is on a card, the box runs and says what is wrong.
+// TestSetup_ReportsCardProblems checks that the box runs and reports the problem, whatever is on
+// the SD card.
 func TestSetup_ReportsCardProblems(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newTestBox(t, map[string]string{"redhen.toml": "ticket = 7\nwhat is this\n", "redhen-notes.txt": "x"})

@@ -9,15 +9,15 @@ import (
 	"redhen/provision/seed"
 )
 
-// Problem is one thing that a person should know of the card, in any language.
+// Problem is a translatable description of one problem with the SD card, a USB stick or the boot.
 type Problem struct {
-	SeedProblem seed.Problem // on a card or a stick
+	SeedProblem seed.Problem // a problem in the settings on an SD card or USB stick
 	OnUSBStick  bool
-	messageKey  string       // otherwise: a text of the start, "start.KEY"
-	bootFault   layout.Fault // otherwise: of the system's own start
+	messageKey  string       // alternatively, the message "start.KEY"
+	bootFault   layout.Fault // alternatively, a fault from the system's boot
 }
 
-// Translate says it in a language.
+// Translate returns the description in the language of w.
 func (p Problem) Translate(w *i18n.Translator) string {
 	switch {
 	case p.messageKey != "":
@@ -30,7 +30,8 @@ func (p Problem) Translate(w *i18n.Translator) string {
 	return w.Translate("system."+string(p.bootFault.Code), "disk", p.bootFault.Disk, "why", p.bootFault.Detail)
 }
 
-// DescribeSeedProblem says what is wrong on a card, and where.
+// DescribeSeedProblem returns a translated description of a problem on an SD card, including the
+// file and line.
 func DescribeSeedProblem(w *i18n.Translator, p seed.Problem) string {
 	text := w.Translate("card.wrong."+string(p.Code), "n", p.N)
 	if p.Network != "" {
@@ -48,7 +49,7 @@ func DescribeSeedProblem(w *i18n.Translator, p seed.Problem) string {
 	return text
 }
 
-// TranslateProblems says all problems in a language.
+// TranslateProblems returns the descriptions of all problems in the language of w.
 func (st State) TranslateProblems(w *i18n.Translator) (all []string) {
 	for _, p := range st.Problems {
 		all = append(all, p.Translate(w))
@@ -56,7 +57,7 @@ func (st State) TranslateProblems(w *i18n.Translator) (all []string) {
 	return all
 }
 
-// addProblem adds a problem, once.
+// addProblem adds a problem to the state, unless it is already listed.
 func (s *Setup) addProblem(p Problem) {
 	s.updateState(func(st *State) {
 		if !slices.Contains(st.Problems, p) {

@@ -13,7 +13,8 @@ import (
 	"redhen/provision/seed"
 )
 
-// TestProblem_DescribesSampleCards says what is wrong with the cards of package seed, letter by letter.
+// TestProblem_DescribesSampleCards checks the exact problem messages for the sample SD cards of
+// package seed.
 func TestProblem_DescribesSampleCards(t *testing.T) {
 	const unused = "the password set while writing the card is not used; set one on the box’s own page"
 	for name, want := range map[string][]string{
@@ -43,7 +44,8 @@ func TestProblem_DescribesSampleCards(t *testing.T) {
 	}
 }
 
-// TestDescribeSeedProblem_IncludesDetails says the facts of each kind of problem.
+// TestDescribeSeedProblem_IncludesDetails checks that the message for each kind of problem includes
+// its details.
 func TestDescribeSeedProblem_IncludesDetails(t *testing.T) {
 	wifi := "network:\n  wifis:\n    wlan0:\n      access-points:\n        "
 	for _, c := range []struct {
@@ -99,7 +101,8 @@ func parseProblems(t *testing.T, file string, b []byte) (list []seed.Problem) {
 	return list
 }
 
-// TestProblem_IsTranslated: what the card says is in the page's language, not in English.
+// TestProblem_IsTranslated checks that a problem is described in the language of the page rather
+// than in English.
 func TestProblem_IsTranslated(t *testing.T) {
 	german, err := i18n.Parse("de", "card.wrong.key = ein Passwort hat 8 bis 63 Zeichen\ncard.in-line = {file}, Zeile {line}: {problem}\ncard.stick = Auf einem Stick: {problem}\n")
 	if err != nil {
@@ -111,7 +114,8 @@ func TestProblem_IsTranslated(t *testing.T) {
 	}
 }
 
-// TestProblem_DescribesBootFaults says what the system's own start found wrong.
+// TestProblem_DescribesBootFaults checks the messages for faults that were found while the system
+// booted.
 func TestProblem_DescribesBootFaults(t *testing.T) {
 	s := Open(Config{SeedStore: seed.FileStore(filepath.Join(t.TempDir(), "seed.toml")), BootFaults: []layout.Fault{
 		{Code: layout.FaultDiskErrors, Disk: "Extreme 55AE"}, {Code: layout.FaultMigrationFailed, Disk: "Extreme 55AE", Detail: "no such device"}, {Code: layout.FaultSettingsUnreadable, Detail: "bad superblock"},

@@ -8,7 +8,7 @@ import (
 	"redhen/provision/ticket"
 )
 
-// fakeTicketText is the text of a ticket that nobody made.
+// fakeTicketText returns the text of a well-formed ticket that no real box issued.
 func fakeTicketText(t *testing.T) string {
 	t.Helper()
 	key, err := ident.NewKey(nil)

@@ -6,14 +6,14 @@ import (
 	"redhen/provision/seed"
 )
 
-// AddWifi makes a network the first that the box joins; one that is known by that name
-// is replaced. Of too many, the last are forgotten.
+// AddWifi adds a Wi-Fi network with the highest priority. It replaces a known network of the same
+// name. If there are too many networks, those with the lowest priority are dropped.
 func (s *Setup) AddWifi(w seed.Wifi) {
 	s.updateSeed(func(sd *seed.Seed) { *sd = seed.Seed{Wifi: []seed.Wifi{w}}.MergeOver(*sd) })
 	s.updateState(func(*State) {})
 }
 
-// ForgetWifi forgets a network, and reports whether it was known.
+// ForgetWifi removes a Wi-Fi network and reports whether it was known.
 func (s *Setup) ForgetWifi(ssid string) (known bool) {
 	s.updateSeed(func(sd *seed.Seed) {
 		oldLen := len(sd.Wifi)
@@ -24,14 +24,14 @@ func (s *Setup) ForgetWifi(ssid string) (known bool) {
 	return known
 }
 
-// SetCountry says where the radio is, in two capital letters.
+// SetCountry sets the Wi-Fi regulatory country, as a code of two capital letters.
 func (s *Setup) SetCountry(country string) {
 	s.updateSeed(func(sd *seed.Seed) { sd.Country = country })
 	s.updateState(func(*State) {})
 }
 
-// HotspotPassword is that of the network which the box opens itself. It is drawn once,
-// unless the card brought it.
+// HotspotPassword returns the password of the setup hotspot that the box opens. Unless the SD card
+// supplied a password, one is generated on the first call and stored.
 func (s *Setup) HotspotPassword() string {
 	s.updateSeed(func(sd *seed.Seed) {
 		if sd.HotspotPassword == "" {
@@ -41,8 +41,8 @@ func (s *Setup) HotspotPassword() string {
 	return string(s.Seed().HotspotPassword)
 }
 
-// ImportUSBStick takes over the networks on a USB stick, and reports whether there were any.
-// What is wrong with them becomes a problem in the State.
+// ImportUSBStick imports the Wi-Fi networks from a USB stick and reports whether there were any.
+// Problems with them are recorded in the [State].
 func (s *Setup) ImportUSBStick(stick seed.Volume) (imported bool) {
 	s.mu.Lock()
 	r, err := seed.ImportWifiFromUSB(stick, s.cfg.SeedStore)

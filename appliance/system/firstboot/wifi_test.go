@@ -10,7 +10,8 @@ import (
 	"redhen/provision/seed"
 )
 
-// What somebody chooses comes first, and is there after a restart.
+// TestAddWifi_TakesPriorityAndPersists checks that a network that a user adds gets the highest
+// priority, and that the Wi-Fi settings survive a restart.
 func TestAddWifi_TakesPriorityAndPersists(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newTestBox(t, map[string]string{"redhen-wifi.txt": "name: Attic\npassword: correct horse\n"})
@@ -46,7 +47,8 @@ func TestAddWifi_TakesPriorityAndPersists(t *testing.T) {
 	})
 }
 
-// A stick repairs the Wi-Fi and nothing else, and what is wrong on it is said once.
+// TestImportUSBStick_ImportsOnlyWifi checks that a USB stick can change only the Wi-Fi settings,
+// and that each problem on it is reported once.
 func TestImportUSBStick_ImportsOnlyWifi(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newTestBox(t, nil)

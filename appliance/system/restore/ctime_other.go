@@ -2,5 +2,5 @@
 
 package restore
 
-// fileCtime returns zero: boxes run on Linux, and elsewhere no copy is detected.
+// fileCtime returns zero. Boxes run on Linux, and copies are not detected on other systems.
 func fileCtime(string) int64 { return 0 }

@@ -1,15 +1,18 @@
-// Package restore notices that a box may have gone back in time, so that sync clients can be told
-// to upload what is missing instead of deleting it.
+// Package restore detects that a box may have been rolled back to an older state. Sync clients can
+// then be told to upload the missing files instead of deleting them.
 //
-// Other houses heal a box that was restored from an old copy. A box that decides alone has nobody
-// to ask, and takes these signs for a restore:
+// If a box is restored from an old copy, the other houses bring it up to date. A box that is the
+// only Raft voter of a shard (a replicated set of data) has no peer to ask. The package treats
+// these signs as evidence of a restore:
 //
-//   - its state directory was copied, which changes the ctime of a marker file;
-//   - it seems to have been off for more than MaxDowntime, as an old disk image does;
-//   - damage has cost it a part of its log or its state;
-//   - its keeper says so.
+//   - The state directory of such a box was copied, which changes the ctime of a marker file.
+//   - Such a box appears to have been off for longer than [MaxDowntime], as an old disk image
+//     would.
+//   - Corruption has destroyed a part of the box's log or state.
+//   - The box's keeper reports a restore.
 //
-// A false alarm costs little: one sync run brings back files that were deleted since the last run.
+// A false alarm costs little. One sync run brings back the files that were deleted since the
+// previous run.
 package restore
 
 import (
@@ -33,37 +36,39 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// MaxDowntime is the longest time that a box may have been off without being taken for restored.
+// MaxDowntime is the longest time that a box may be off without being treated as restored.
 const MaxDowntime = 6 * time.Hour
 
 const (
 	checkInterval = time.Minute
 	saveInterval  = time.Hour
-	// tokenValueName is the value in the circle state that holds the token. It is not encrypted.
+	// tokenValueName is the name of the value in the circle state that holds the restore token. The
+	// value is not encrypted.
 	tokenValueName = "restored"
 )
 
-// Node is what a Detector needs of the box's node; *raftnode.Node is one.
+// Node is the part of the box's node that a [Detector] needs. [raftnode.Node] implements it.
 type Node interface {
 	ViewCircleState(fn func(circlestate.View) error) error
 	ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
 	Status(ctx context.Context) (raftnode.Status, error)
 }
 
-// Config is what a Detector needs. All fields are required.
+// Config configures a [Detector]. All fields are required.
 type Config struct {
 	Box      ident.BoxID
-	StateDir string // the state directory
+	StateDir string
 	Node     Node
 	Logger   *slog.Logger
 }
 
-// runRecord is the state file: when the box was last known to run, and the marker file of that time.
+// runRecord is the content of the state file. It records when the box was last known to be running,
+// and the ctime of the marker file at that time.
 type runRecord struct {
-	LastRunningAt int64  `cbor:"1,keyasint"`           // Unix milliseconds
-	MarkerCtime   int64  `cbor:"2,keyasint,omitempty"` // its ctime
-	CorruptFiles  string `cbor:"3,keyasint,omitempty"` // the damaged files that were accounted for
-	// PendingToken is a token that the circle state does not have yet.
+	LastRunningAt int64  `cbor:"1,keyasint"` // in Unix milliseconds
+	MarkerCtime   int64  `cbor:"2,keyasint,omitempty"`
+	CorruptFiles  string `cbor:"3,keyasint,omitempty"` // corrupt files that were already handled
+	// PendingToken is a restore token that has not been committed to the circle state yet.
 	PendingToken string `cbor:"4,keyasint,omitempty"`
 }
 
@@ -71,14 +76,15 @@ type runRecord struct {
 type Detector struct {
 	cfg Config
 
-	mu              sync.Mutex // guards what follows
+	mu              sync.Mutex // guards the fields below
 	lastRun         runRecord
 	lastSaved       time.Time
-	stateDirCopied  bool // the marker did not fit at the start, and that is not accounted for yet
-	handledSalvages int  // repairs with a loss since the start that are accounted for
+	stateDirCopied  bool // the marker did not match at startup; not handled yet
+	handledSalvages int  // lossy repairs since startup that were already handled
 }
 
-// Open reads the state of the last run. Without one, nothing counts as restored.
+// Open reads the state file of the previous run. If there is none, the box does not count as
+// restored.
 func Open(cfg Config) *Detector {
 	d := &Detector{cfg: cfg}
 	var last runRecord
@@ -88,18 +94,19 @@ func Open(cfg Config) *Detector {
 	return d
 }
 
-// MarkRestoredOffline tells a box that is not running that it was restored.
+// MarkRestoredOffline marks the box with the state directory dir as restored. The box must not be
+// running.
 func MarkRestoredOffline(dir string) error {
 	return atomicfile.WriteWithBackup(filepath.Join(dir, statedir.LastRunFile), wire.MustMarshal(runRecord{PendingToken: newToken()}))
 }
 
 func newToken() string { return strings.ToLower(rand.Text()[:10]) }
 
-// RestoreToken returns a text that changes with each restore, and is empty if there never was one. All
-// boxes of a circle return the same one, once it is committed.
+// RestoreToken returns a string that changes with each restore. It is empty if there has never been
+// a restore. Once the token is committed, all boxes of the circle return the same one.
 func (d *Detector) RestoreToken(ctx context.Context) (token string) {
 	if token = d.detectRestore(ctx); token == "" {
-		_ = d.cfg.Node.ViewCircleState(func(v circlestate.View) error { // without a circle there is none
+		_ = d.cfg.Node.ViewCircleState(func(v circlestate.View) error { // without a circle there is no token
 			value, _ := v.SealedValue(tokenValueName)
 			token = string(value.Value)
 			return nil
@@ -108,7 +115,7 @@ func (d *Detector) RestoreToken(ctx context.Context) (token string) {
 	return token
 }
 
-// MarkRestored records a keeper's word that the circle's data was restored.
+// MarkRestored records a keeper's report that the circle's data was restored.
 func (d *Detector) MarkRestored(ctx context.Context) error {
 	d.mu.Lock()
 	d.lastRun.PendingToken = newToken()
@@ -117,7 +124,8 @@ func (d *Detector) MarkRestored(ctx context.Context) error {
 	return cmp.Or(err, d.commitPendingToken(ctx))
 }
 
-// Run commits what was detected and keeps the state file current, until ctx ends. It returns nil.
+// Run commits detected restores and keeps the state file current until ctx is done. It always
+// returns nil.
 func (d *Detector) Run(ctx context.Context) error {
 	tick := time.NewTicker(checkInterval)
 	defer tick.Stop()
@@ -130,7 +138,7 @@ func (d *Detector) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			d.mu.Lock()
 			defer d.mu.Unlock()
-			if !d.stateDirCopied { // else the next start has to see it
+			if !d.stateDirCopied { // otherwise the next start must still detect the copy
 				d.saveOrWarn()
 			}
 			return nil
@@ -138,7 +146,8 @@ func (d *Detector) Run(ctx context.Context) error {
 	}
 }
 
-// detectRestore looks for all signs, and returns the token that waits to be committed.
+// detectRestore checks for all signs of a restore and returns the token that is waiting to be
+// committed, if any.
 func (d *Detector) detectRestore(ctx context.Context) (pending string) {
 	st, err := d.cfg.Node.Status(ctx)
 	soleVoter := d.isSoleVoter()
@@ -163,7 +172,8 @@ func (d *Detector) detectRestore(ctx context.Context) (pending string) {
 	return d.lastRun.PendingToken
 }
 
-// summarizeDataLoss lists the damaged files that have cost writes, and counts the repairs that have.
+// summarizeDataLoss lists the corrupt files that caused writes to be lost, and counts the repairs
+// that lost writes.
 func summarizeDataLoss(st raftnode.Status) (damage string, salvages int) {
 	for _, sh := range st.Shards {
 		damage += sh.QuarantinedFile
@@ -186,7 +196,7 @@ func (d *Detector) isSoleVoter() (soleVoter bool) {
 	return soleVoter
 }
 
-// commitPendingToken puts a pending token into the circle state.
+// commitPendingToken writes a pending token to the circle state.
 func (d *Detector) commitPendingToken(ctx context.Context) error {
 	token := d.detectRestore(ctx)
 	if token == "" {
@@ -210,7 +220,8 @@ func (d *Detector) saveOrWarn() {
 	}
 }
 
-// saveRunRecord writes a new marker, so that no earlier copy of it fits, and then the stamp. The caller holds mu.
+// saveRunRecord writes a new marker file, so that no earlier copy of the marker matches, and then
+// writes the state file. The caller must hold mu.
 func (d *Detector) saveRunRecord() error {
 	marker := filepath.Join(d.cfg.StateDir, statedir.RestoreMarkerFile)
 	d.lastSaved = time.Now()

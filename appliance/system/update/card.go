@@ -17,16 +17,17 @@ import (
 	"redhen/images/update/slot"
 )
 
-// CardSystem is the System of a box that runs from one of the two slots of a card.
+// CardSystem is the [System] of a box that boots from one of the two A/B slots of an SD card.
 type CardSystem struct {
 	slot.Loader
-	BootDir    string                   // where the FAT is mounted
-	RootDevice func(layout.Slot) string // the device, or file, of a slot's root
+	BootDir    string                   // mount point of the FAT boot partition
+	RootDevice func(layout.Slot) string // returns the device or file of a slot's root file system
 }
 
 var _ System = CardSystem{}
 
-// CardSystem returns the card that a box runs from; false where it has none, as for a nil Config.
+// CardSystem returns the SD card from which the box runs. It returns false if the box does not run
+// from a card, or if c is nil.
 func (c *Config) CardSystem() (card CardSystem, ok bool) {
 	if c != nil {
 		card, ok = c.System.(CardSystem)
@@ -34,8 +35,9 @@ func (c *Config) CardSystem() (card CardSystem, ok bool) {
 	return card, ok
 }
 
-// LocalConfig returns the Config of the running box without what the box adds. The error is
-// slot.ErrNoSlots on a computer that does not run from a card.
+// LocalConfig returns a Config with the System, Running and TrustedKeys of this machine. The caller
+// adds the remaining fields. The error is [slot.ErrNoSlots] on a computer that does not boot from a
+// card.
 func LocalConfig() (Config, error) {
 	l, err := slot.Open()
 	if err != nil {
@@ -58,7 +60,8 @@ func LocalConfig() (Config, error) {
 	return Config{System: card, Running: about, TrustedKeys: keys}, nil
 }
 
-// readTrustedKeys reads whose updates an image installs: keys in hex, one a line.
+// readTrustedKeys reads the public keys whose updates an image accepts. The file has one key per
+// line, in hexadecimal.
 func readTrustedKeys(root fs.FS) (keys []ed25519.PublicKey, err error) {
 	b, err := layout.ReadSmallFile(root, path.Join(layout.ReleaseInfoDir[1:], layout.TrustedKeysFile))
 	if err != nil {
@@ -74,7 +77,7 @@ func readTrustedKeys(root fs.FS) (keys []ed25519.PublicKey, err error) {
 	return keys, nil
 }
 
-// ScheduleTrial implements System.
+// ScheduleTrial implements [System].
 func (c CardSystem) ScheduleTrial(h bundle.Header) error {
 	target := c.RunningSlot().Other()
 	if _, pi := c.Loader.(*slot.PiLoader); pi {
@@ -83,7 +86,7 @@ func (c CardSystem) ScheduleTrial(h bundle.Header) error {
 	return c.Loader.ScheduleTrial(h.Release, h.Cmdlines.ForUEFI(target))
 }
 
-// WriteRelease implements System: it writes the slot that does not run.
+// WriteRelease implements [System]. It writes the release to the inactive slot.
 func (c CardSystem) WriteRelease(d *bundle.Reader) error {
 	if err := c.DisableInactiveSlot(); err != nil {
 		return err
@@ -113,7 +116,7 @@ func (c CardSystem) WriteRelease(d *bundle.Reader) error {
 	return syncDirTree(dir)
 }
 
-// writeBootFile writes one file of a slot on the FAT.
+// writeBootFile writes one file of a slot to the FAT boot partition.
 func writeBootFile(fat *os.Root, name string, content io.Reader) error {
 	if err := fat.MkdirAll(path.Dir(name), 0o755); err != nil {
 		return err
@@ -126,7 +129,7 @@ func writeBootFile(fat *os.Root, name string, content io.Reader) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-// writeRootImage writes the root of a slot over what is there.
+// writeRootImage overwrites the root file system of a slot.
 func writeRootImage(device string, content io.Reader) error {
 	f, err := os.OpenFile(device, os.O_WRONLY, 0)
 	if err != nil {
@@ -137,7 +140,7 @@ func writeRootImage(device string, content io.Reader) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-// syncDirTree puts the names of a folder and the folders below it on the disk.
+// syncDirTree syncs dir and all directories below it, so that their entries are durable.
 func syncDirTree(dir string) error {
 	return filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !d.IsDir() {

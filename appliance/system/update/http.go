@@ -13,15 +13,15 @@ import (
 	"redhen/images/update/slot"
 )
 
-// MaxFileSize bounds an update file, in bytes.
+// MaxFileSize is the maximum size of an update file in bytes.
 const MaxFileSize = 300 << 20
 
-// DescribeError puts an error of Install into words: what happened, whether anything is
-// lost, and the one thing to do.
+// DescribeError returns a translated message for an error from [Updater.Install]. The message says
+// what happened, whether anything is lost, and what the user should do.
 func DescribeError(w *i18n.Translator, err error) string {
 	for _, row := range []struct {
 		err  error
-		code string // the text is "install.CODE"
+		code string // the message key is "install.CODE"
 	}{
 		{bundle.ErrNotBundle, "no-file"},
 		{bundle.ErrUnsigned, "unsigned"},
@@ -48,8 +48,9 @@ func DescribeError(w *i18n.Translator, err error) string {
 	return w.Translate("install.failed")
 }
 
-// UploadHandler takes an update by PUT from whoever allowed lets through, says in a sentence
-// what came of it, and the box restarts.
+// UploadHandler returns a handler that installs an update from the body of a PUT request, if
+// allowed permits the request. The response is a sentence that describes the result. After a
+// successful installation the box restarts.
 func (u *Updater) UploadHandler(allowed func(http.ResponseWriter, *http.Request) bool) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		tr := i18n.ForRequest(r)

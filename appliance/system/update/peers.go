@@ -17,43 +17,44 @@ import (
 	"redhen/provision/wire"
 )
 
-// Protocol is how boxes of a circle hand a release on. Its form is frozen: a box that is
-// too old for everything else is brought up to date by it.
+// Protocol is the stream protocol by which the boxes of a circle pass a release to each other. Its
+// format must never change, because it updates boxes that are too old for every other protocol.
 const Protocol = "/redhen/update/1"
 
-// DefaultCanaryPeriod is how long a release does well at the first box before others take it by
-// themselves.
+// DefaultCanaryPeriod is how long a release must run well on the first box before other boxes
+// install it automatically.
 const DefaultCanaryPeriod = 24 * time.Hour
 
-// Limits of one exchange.
+// Limits for one request to a peer.
 const (
-	maxMessageSize  = 4 << 10 // bytes
+	maxMessageSize  = 4 << 10 // in bytes
 	queryTimeout    = 15 * time.Second
-	transferTimeout = 6 * time.Hour // a whole release, over the slowest line that people have
+	transferTimeout = 6 * time.Hour // enough for a whole release over the slowest home uplink
 )
 
-// releaseRequest asks for a release.
+// releaseRequest asks a peer which release it offers.
 type releaseRequest struct {
-	SendFile bool `cbor:"1,keyasint,omitempty"` // the file follows the offer
+	SendFile bool `cbor:"1,keyasint,omitempty"` // the update file should follow the offer
 }
 
-// PeerConfig is where a box gets releases from, and what its keeper decided about that.
+// PeerConfig specifies the peers from which a box gets releases, and the keeper's update policy.
 type PeerConfig struct {
-	// OnlinePeers are the boxes that are linked now.
+	// OnlinePeers returns the boxes that are currently connected.
 	OnlinePeers func() []ident.BoxID
-	// OpenStream opens a stream of Protocol to a box.
+	// OpenStream opens a stream of [Protocol] to a box.
 	OpenStream func(ctx context.Context, box ident.BoxID) (p2p.Stream, error)
-	// IsPinned says that the keeper decides about each update.
+	// IsPinned reports that the keeper approves each update manually.
 	IsPinned func() bool
-	// IsUpdateRequired says that the circle has no use for what runs here: then the box looks more often,
-	// and does not wait for the canary. nil: never.
+	// IsUpdateRequired reports that the running release is too old for the circle. The box then
+	// polls more often and does not wait for the canary period. If it is nil, an update is never
+	// required.
 	IsUpdateRequired func() bool
-	CanaryPeriod     time.Duration // 0: Canary
-	PollInterval     time.Duration // between two looks; 0: 10 minutes
+	CanaryPeriod     time.Duration // 0 means DefaultCanaryPeriod
+	PollInterval     time.Duration // 0 means 10 minutes
 	Now              func() time.Time
 }
 
-// HandleStream answers a friend's box that asks for a release.
+// HandleStream is the stream handler for [Protocol]. It answers a peer's request for a release.
 func (u *Updater) HandleStream(_ context.Context, _ ident.BoxID, s p2p.Stream) {
 	if err := u.ServeRelease(s); err != nil {
 		u.cfg.Logger.Debug("a friend asks for a release", "err", err)
@@ -61,7 +62,7 @@ func (u *Updater) HandleStream(_ context.Context, _ ident.BoxID, s p2p.Stream) {
 	}
 }
 
-// ServeRelease answers one question for a release, on a stream of any protocol.
+// ServeRelease answers one request for a release on a stream of any protocol.
 func (u *Updater) ServeRelease(s p2p.Stream) error {
 	var a releaseRequest
 	if err := s.SetDeadline(time.Now().Add(queryTimeout)); err != nil {
@@ -86,16 +87,16 @@ func (u *Updater) ServeRelease(s p2p.Stream) error {
 	return err
 }
 
-// CurrentOffer is the release that runs, where its file is kept and it is confirmed; zero and
-// false otherwise.
+// CurrentOffer returns the running release if it is confirmed and its update file is stored.
+// Otherwise it returns the zero value and false.
 func (u *Updater) CurrentOffer() (ReleaseOffer, bool) {
-	u.storeMu.Lock() // whoever asks first says since when it counts
+	u.storeMu.Lock() // the first caller sets HealthySince
 	defer u.storeMu.Unlock()
 	o, ok := u.store.loadOffer(u.cfg.Running)
 	if trial, err := u.cfg.System.OnTrial(); !ok || err != nil || trial {
 		return ReleaseOffer{}, false
 	}
-	if o.HealthySince == 0 { // the first to have it
+	if o.HealthySince == 0 { // this is the first box to run the release
 		o.HealthySince = time.Now().UnixMilli()
 		if err := u.store.writeJSON(statedir.LastUpdateInfoFile, o); err != nil {
 			return ReleaseOffer{}, false
@@ -104,38 +105,39 @@ func (u *Updater) CurrentOffer() (ReleaseOffer, bool) {
 	return o, true
 }
 
-// RecordFailure has a release that was tried at a time, and did not do well here, be left alone
-// for a while, which it returns; then it may come from friends again. To say the same twice
-// changes nothing.
+// RecordFailure records that the release with the given number, which was tried at the given time,
+// did not become healthy on this box. It returns the backoff period during which the release is not
+// fetched from peers again. Recording the same attempt twice has no effect.
 func (u *Updater) RecordFailure(number uint64, tried time.Time) (backoff time.Duration, err error) {
 	u.storeMu.Lock()
 	defer u.storeMu.Unlock()
 	f := u.store.loadState().Failures[number]
 	if f.Attempts > 0 && f.LastAttempt.Equal(tried) {
-		return f.backoff(), nil // no write: a card has only so many, and this is said until the diary has it
+		return f.backoff(), nil // spare the SD card: callers repeat this until the event is logged
 	}
 	f = releaseFailure{tried, f.Attempts + 1}
 	return f.backoff(), u.store.updateState(func(n *autoUpdateState) {
 		if n.Failures == nil {
 			n.Failures = map[uint64]releaseFailure{}
 		}
-		maps.DeleteFunc(n.Failures, func(other uint64, _ releaseFailure) bool { return other <= u.cfg.Running.Number }) // never taken again
+		maps.DeleteFunc(n.Failures, func(other uint64, _ releaseFailure) bool { return other <= u.cfg.Running.Number }) // these can never be installed again
 		n.Failures[number] = f
 	})
 }
 
-// Postpone takes nothing from friends until then.
+// Postpone suspends automatic updates from peers until the given time.
 func (u *Updater) Postpone(until time.Time) error {
 	u.storeMu.Lock()
 	defer u.storeMu.Unlock()
 	return u.store.updateState(func(n *autoUpdateState) { n.PostponedUntil = until })
 }
 
-// PostponedUntil is until when nothing is taken from friends; zero, or past: it is.
+// PostponedUntil returns the time until which automatic updates from peers are suspended. A zero or
+// past time means that they are not suspended.
 func (u *Updater) PostponedUntil() time.Time { return u.store.loadState().PostponedUntil }
 
-// InstallFromURL installs the update file at an address. What it is signed with counts, and not
-// who sends it.
+// InstallFromURL downloads and installs the update file at a URL. Trust depends only on the file's
+// signature, not on the server.
 func (u *Updater) InstallFromURL(ctx context.Context, address string) (layout.ReleaseInfo, error) {
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()
@@ -154,11 +156,12 @@ func (u *Updater) InstallFromURL(ctx context.Context, address string) (layout.Re
 	return u.Install(ctx, io.LimitReader(resp.Body, MaxFileSize))
 }
 
-// ErrDownloadFailed says that nothing came from an address.
+// ErrDownloadFailed means that no update could be downloaded from a URL.
 var ErrDownloadFailed = errors.New("no update is there")
 
-// RunAutoUpdate takes newer releases from friends until ctx ends: once one has done well at the
-// first box for a day, and its keeper did not decide otherwise.
+// RunAutoUpdate installs newer releases from peers until ctx is done. It installs a release once
+// the release has run well on the first box for the canary period, unless the keeper has pinned or
+// postponed updates.
 func (u *Updater) RunAutoUpdate(ctx context.Context, f PeerConfig) error {
 	if f.CanaryPeriod == 0 {
 		f.CanaryPeriod = DefaultCanaryPeriod
@@ -182,11 +185,12 @@ func (u *Updater) RunAutoUpdate(ctx context.Context, f PeerConfig) error {
 	}
 }
 
-// urgentPollInterval is the pause between two looks for a release that is needed.
+// urgentPollInterval is the interval between polls while an update is required.
 const urgentPollInterval = 3 * time.Second
 
-// waitForNextPoll waits for the next look, and reports whether ctx still holds. After a release was
-// fetched it takes its whole time: what failed is not to fill the line.
+// waitForNextPoll waits until the next poll is due. It returns false if ctx is done. After a
+// download it always waits for the full interval, so that a failing download does not saturate the
+// uplink.
 func (f PeerConfig) waitForNextPoll(ctx context.Context, fetched bool) bool {
 	next := time.After(f.PollInterval)
 	for {
@@ -205,7 +209,8 @@ func (f PeerConfig) waitForNextPoll(ctx context.Context, fetched bool) bool {
 
 func (f PeerConfig) updateRequired() bool { return f.IsUpdateRequired != nil && f.IsUpdateRequired() }
 
-// findBestOffer finds the newest release that may be taken now.
+// findBestOffer returns the newest release on offer that may be installed now, and the box that
+// offers it.
 func (u *Updater) findBestOffer(ctx context.Context, f PeerConfig) (from ident.BoxID, best ReleaseOffer, ok bool) {
 	n, now := u.store.loadState(), f.Now()
 	trial, err := u.cfg.System.OnTrial()
@@ -213,7 +218,7 @@ func (u *Updater) findBestOffer(ctx context.Context, f PeerConfig) (from ident.B
 		return "", ReleaseOffer{}, false
 	}
 	boxes := f.OnlinePeers()
-	for _, i := range rand.Perm(len(boxes)) { // not always the same one first: its file may have rotted
+	for _, i := range rand.Perm(len(boxes)) { // random order, because one peer's file may be corrupt
 		box := boxes[i]
 		o, err := requestRelease(ctx, f, box, releaseRequest{}, nil)
 		age := now.Sub(time.UnixMilli(o.HealthySince))
@@ -225,7 +230,7 @@ func (u *Updater) findBestOffer(ctx context.Context, f PeerConfig) (from ident.B
 	return from, best, ok
 }
 
-// installFromPeer installs a release from a friend's box.
+// installFromPeer downloads a release from a peer and installs it.
 func (u *Updater) installFromPeer(ctx context.Context, f PeerConfig, box ident.BoxID, want ReleaseOffer) error {
 	_, err := requestRelease(ctx, f, box, releaseRequest{SendFile: true}, func(o ReleaseOffer, r io.Reader) error {
 		if o.Number != want.Number {
@@ -237,11 +242,12 @@ func (u *Updater) installFromPeer(ctx context.Context, f PeerConfig, box ident.B
 	return err
 }
 
-// errNoOffer says that a box has no release that this one would take.
+// errNoOffer means that a peer has no release that this box would install.
 var errNoOffer = errors.New("no release is to be had there")
 
-// InstallFromStream installs what Give has at the other end of a stream, at once: for a box that is in no
-// circle yet. As always, the signature counts, and not who sends it.
+// InstallFromStream immediately installs the release that [Updater.ServeRelease] offers at the
+// other end of a stream. It is meant for a box that is not in a circle yet. As always, trust
+// depends only on the signature, not on the sender.
 func (u *Updater) InstallFromStream(ctx context.Context, s p2p.Stream) error {
 	source := PeerConfig{OpenStream: func(context.Context, ident.BoxID) (p2p.Stream, error) { return s, nil }}
 	_, err := requestRelease(ctx, source, "", releaseRequest{SendFile: true}, func(o ReleaseOffer, r io.Reader) error {
@@ -254,7 +260,8 @@ func (u *Updater) InstallFromStream(ctx context.Context, s p2p.Stream) error {
 	return err
 }
 
-// requestRelease asks one box, and has take read the file behind the answer.
+// requestRelease sends a request to one box and returns its offer. If readFile is not nil, it is
+// called to read the update file that follows the offer.
 func requestRelease(ctx context.Context, f PeerConfig, box ident.BoxID, a releaseRequest, readFile func(ReleaseOffer, io.Reader) error) (o ReleaseOffer, err error) {
 	timeout := queryTimeout
 	if readFile != nil {

@@ -15,41 +15,41 @@ import (
 	"redhen/provision/statedir"
 )
 
-// ReleaseOffer is a release that a box runs well and hands on to its friends.
+// ReleaseOffer describes a release that runs well on a box and that the box offers to its peers.
 type ReleaseOffer struct {
 	Board   layout.Board `cbor:"1,keyasint" json:"board"`
 	Release string       `cbor:"2,keyasint" json:"release"`
 	Number  uint64       `cbor:"3,keyasint" json:"number"`
 	Size    int64        `cbor:"4,keyasint" json:"size"` // of the update file, in bytes
-	// HealthySince is when it first did well at a box of the circle, in milliseconds.
+	// HealthySince is when the release first ran well on a box of the circle, in Unix milliseconds.
 	HealthySince int64 `cbor:"5,keyasint" json:"since,omitempty"`
 }
 
-// releaseStore keeps the last update file in a folder, so that friends can have it, and what
-// is decided about updates here. Without a folder it keeps nothing.
+// releaseStore stores the latest update file, so that peers can download it, and this box's update
+// state. If dir is empty, it stores nothing.
 type releaseStore struct{ dir string }
 
-// autoUpdateState are what this box remembers about updates.
+// autoUpdateState is the persistent state of this box's automatic updates.
 type autoUpdateState struct {
-	PostponedUntil time.Time                 `json:"postponed,omitzero"` // nothing is taken from friends until then
-	Failures       map[uint64]releaseFailure `json:"failures,omitempty"` // by the number of the release: friends may offer several
+	PostponedUntil time.Time                 `json:"postponed,omitzero"` // no updates from peers before this time
+	Failures       map[uint64]releaseFailure `json:"failures,omitempty"` // by release number; peers may offer several
 }
 
-// releaseFailure is a release that did not do well here.
+// releaseFailure records that a release did not become healthy on this box.
 type releaseFailure struct {
-	LastAttempt time.Time `json:"tried"` // the last time
-	Attempts    int       `json:"times"` // how often it was
+	LastAttempt time.Time `json:"tried"` // time of the latest attempt
+	Attempts    int       `json:"times"` // number of failed attempts
 }
 
-// backoff is how long a release that did not do well is left alone: a day, then twice as long
-// each time, up to sixteen. It need not be the release: a power cut or a line that was down
-// looks the same.
+// backoff returns how long a failed release is not tried again. The period starts at one day and
+// doubles with each failure, up to 16 days. The release is not necessarily at fault, because a
+// power cut or a network outage looks the same.
 func (f releaseFailure) backoff() time.Duration {
 	return 24 * time.Hour << min(max(f.Attempts-1, 0), 4)
 }
 
-// isInBackoff reports whether a release is left alone still. A time that is far ahead was said
-// by a clock that was wrong.
+// isInBackoff reports whether a failed release is still in its backoff period. A failure time far
+// in the future comes from a wrong clock and is ignored.
 func (n autoUpdateState) isInBackoff(number uint64, now time.Time) bool {
 	f, failed := n.Failures[number]
 	return failed && now.Sub(f.LastAttempt).Abs() < f.backoff()
@@ -57,23 +57,25 @@ func (n autoUpdateState) isInBackoff(number uint64, now time.Time) bool {
 
 func (s releaseStore) path(name string) string { return filepath.Join(s.dir, name) }
 
-// createTemp returns where an update file is kept while it comes in, nil when it is not kept.
+// createTemp creates the temporary file that receives an incoming update file. It returns nil if
+// the update file cannot be stored.
 func (s releaseStore) createTemp() *os.File {
 	if s.dir == "" || os.MkdirAll(s.dir, 0o700) != nil {
 		return nil
 	}
-	leftovers, _ := fs.Glob(os.DirFS(s.dir), statedir.IncomingUpdatePrefix+"*") // by a power cut
+	leftovers, _ := fs.Glob(os.DirFS(s.dir), statedir.IncomingUpdatePrefix+"*") // left behind by a power cut
 	for _, name := range leftovers {
 		os.Remove(s.path(name))
 	}
 	f, err := os.CreateTemp(s.dir, statedir.IncomingUpdatePrefix)
 	if err != nil {
-		return nil // an update is more important than what friends get from it
+		return nil // installing the update matters more than sharing it
 	}
 	return f
 }
 
-// commitTemp has a whole update file take the place of the one before.
+// commitTemp replaces the stored update file with the complete temporary file f, and stores the
+// offer for it.
 func (s releaseStore) commitTemp(f *os.File, release layout.ReleaseInfo, since int64) error {
 	st, err := f.Stat()
 	if err == nil {
@@ -91,7 +93,8 @@ func (s releaseStore) discardTemp(f *os.File) {
 	os.Remove(f.Name())
 }
 
-// loadOffer returns what is kept, false where it is not what runs.
+// loadOffer returns the offer for the stored update file. It returns false if the file is not that
+// of the running release.
 func (s releaseStore) loadOffer(running layout.ReleaseInfo) (o ReleaseOffer, ok bool) {
 	if err := s.readJSON(statedir.LastUpdateInfoFile, &o); err != nil || o.Number != running.Number || o.Board != running.Board {
 		return ReleaseOffer{}, false
@@ -100,13 +103,13 @@ func (s releaseStore) loadOffer(running layout.ReleaseInfo) (o ReleaseOffer, ok 
 	return o, err == nil && st.Size() == o.Size
 }
 
-// openUpdateFile opens the update file.
+// openUpdateFile opens the stored update file.
 func (s releaseStore) openUpdateFile() (io.ReadCloser, error) {
 	return os.Open(s.path(statedir.LastUpdateFile))
 }
 
 func (s releaseStore) loadState() (n autoUpdateState) {
-	s.readJSON(statedir.UpdateHistoryFile, &n) // none, or damaged: nothing is remembered
+	s.readJSON(statedir.UpdateHistoryFile, &n) // a missing or corrupt file gives the empty state
 	return n
 }
 

@@ -1,8 +1,10 @@
-// Package update installs a signed release beside the one that runs, while the box serves,
-// and confirms it after the restart once the box is healthy. If it never is, the box goes
-// back by itself. On a card the boot loader counts tries (images/update/slot) and the first program
-// of the system watches the clock (images/init); on an ordinary Linux the installed program
-// does both (images/update/selfupdate).
+// Package update installs a signed release next to the running one while the box keeps serving.
+// After the restart the new release runs on trial, and the package confirms it once the box is
+// healthy. If the box never becomes healthy, it rolls back automatically.
+//
+// On an SD card, the boot loader counts the boot attempts (images/update/slot) and the init process
+// enforces a deadline (images/init). On an ordinary Linux system, the installed program does both
+// (images/update/selfupdate).
 package update
 
 import (
@@ -20,7 +22,8 @@ import (
 	"redhen/images/update/selfupdate"
 )
 
-// The errors of Install, beside those of images/update/bundle and of System.CheckTrialSupport.
+// Errors that [Updater.Install] returns, in addition to those of images/update/bundle and of
+// [System.CheckTrialSupport].
 var (
 	ErrWrongBoard        = errors.New("the update is for another kind of box")
 	ErrOlderRelease      = errors.New("the update is older than what runs")
@@ -31,47 +34,55 @@ var (
 	ErrOtherBoxUpdating  = errors.New("another box is being updated")
 )
 
-// ErrRestartRequired ends Run after an update was installed: the box is to be put down, and
-// started again.
+// ErrRestartRequired is returned by [Updater.Run] after an update was installed. The caller must
+// shut the box down and start it again.
 var ErrRestartRequired = errors.New("restart for the update")
 
-// System is where a box has its releases: a Card, or the folder of an installed program.
+// System is where a box stores its releases: a [CardSystem], or the directory of an installed
+// program.
 type System interface {
-	// OnTrial reports whether the release that runs has yet to be confirmed.
+	// OnTrial reports whether the running release still has to be confirmed.
 	OnTrial() (bool, error)
-	// CheckTrialSupport says why no release could start on trial here; nil: one can.
+	// CheckTrialSupport returns nil if a release can be started on trial on this system, and the
+	// reason otherwise.
 	CheckTrialSupport() error
-	// WriteRelease puts the files of a release on the disk, beside those that run. They do not start yet.
+	// WriteRelease writes the files of a release to disk, next to those of the running release. It
+	// does not activate them.
 	WriteRelease(*bundle.Reader) error
-	// ScheduleTrial has them start next. Unless they confirm themselves, what runs now comes back.
+	// ScheduleTrial makes the written release start at the next boot. Unless that release confirms
+	// itself, the system rolls back to the running one.
 	ScheduleTrial(bundle.Header) error
-	// Confirm has the release that runs start from now on.
+	// Confirm makes the running release the one that starts from now on.
 	Confirm() error
 }
 
 var _ System = selfupdate.ReleaseDir{}
 
-// Config says what a box runs, and how it gets further. The first three fields are needed.
+// Config describes the running release and how to update it. The first three fields are required.
 type Config struct {
 	System      System
 	Running     layout.ReleaseInfo
-	TrustedKeys []ed25519.PublicKey // whose updates are installed
+	TrustedKeys []ed25519.PublicKey // updates must be signed by one of these
 
-	// FormatLevel is the format level that the circle has agreed to; nil: the lowest.
+	// FormatLevel returns the format level that the circle has agreed on. If it is nil, the lowest
+	// level is assumed.
 	FormatLevel func() uint64
-	// CheckHealth says why the box is not healthy yet; nil: it always is.
+	// CheckHealth returns the reason why the box is not healthy yet, or nil if it is healthy. If
+	// the field is nil, the box always counts as healthy.
 	CheckHealth func(ctx context.Context) error
-	// OnInstalled is told of an update before it is tried, so that the restarted box knows
-	// of it; nil: nobody is.
+	// OnInstalled is called after an update is written and before it is activated, so that the box
+	// knows about the update after the restart. It may be nil.
 	OnInstalled func(release string, number uint64) error
-	// SetUpdateLease takes the circle's one turn to update a box, or gives it back. Its error says
-	// that another box is being updated; nil: nobody else is there.
+	// SetUpdateLease acquires or releases the circle-wide lease that allows only one box to update
+	// at a time. An error means that another box is being updated. If the field is nil, there are
+	// no other boxes to coordinate with.
 	SetUpdateLease func(ctx context.Context, acquire bool) error
-	// StoreDir keeps the update file for friends; "": it is not kept.
+	// StoreDir is the directory in which the update file is stored for peers. If it is empty, the
+	// file is not stored.
 	StoreDir string
-	// Logger is where what happens is told; nil: nowhere.
+	// Logger receives log messages. If it is nil, they are discarded.
 	Logger *slog.Logger
-	// HealthCheckInterval is the pause between two looks at the health; 0: two seconds.
+	// HealthCheckInterval is the time between two health checks. Zero means two seconds.
 	HealthCheckInterval time.Duration
 }
 
@@ -79,9 +90,9 @@ type Config struct {
 type Updater struct {
 	cfg              Config
 	store            releaseStore
-	installMu        sync.Mutex    // held while one is installed
-	storeMu          sync.Mutex    // guards the shelf's offer and notes
-	restartRequested chan struct{} // one is installed; of room for one
+	installMu        sync.Mutex    // held during an installation
+	storeMu          sync.Mutex    // guards the stored offer and update state
+	restartRequested chan struct{} // signals a pending restart; capacity 1
 }
 
 // New returns an Updater.
@@ -107,20 +118,22 @@ func New(cfg Config) *Updater {
 	return &Updater{cfg: cfg, store: releaseStore{cfg.StoreDir}, restartRequested: make(chan struct{}, 1)}
 }
 
-// Running is the release that runs.
+// Running returns the running release.
 func (u *Updater) Running() layout.ReleaseInfo { return u.cfg.Running }
 
-// OnTrial reports whether the release that runs has yet to be confirmed.
+// OnTrial reports whether the running release still has to be confirmed.
 func (u *Updater) OnTrial() (bool, error) { return u.cfg.System.OnTrial() }
 
-// Install writes the update that r gives beside the release that runs, and has it
-// start at the next restart, which Run then asks for. With an error the box goes on as
-// before, now and after a restart. Explain puts the error into words.
+// Install reads an update from r, writes it next to the running release, and activates it for the
+// next restart. [Updater.Run] then requests that restart. After an error the box keeps running its
+// current release, even across a restart. [DescribeError] turns the error into a message for the
+// user.
 func (u *Updater) Install(ctx context.Context, r io.Reader) (layout.ReleaseInfo, error) {
 	return u.install(ctx, r, 0)
 }
 
-// install installs what has done well somewhere since then, in milliseconds; 0: nowhere yet.
+// install installs a release that has run well on some box since the given time in Unix
+// milliseconds. Zero means that it has not run anywhere yet.
 func (u *Updater) install(ctx context.Context, r io.Reader, since int64) (release layout.ReleaseInfo, err error) {
 	if !u.installMu.TryLock() {
 		return release, ErrInstallInProgress
@@ -128,7 +141,7 @@ func (u *Updater) install(ctx context.Context, r io.Reader, since int64) (releas
 	defer u.installMu.Unlock()
 	tempFile, tempWriter := u.store.createTemp(), &bestEffortWriter{}
 	if tempFile != nil {
-		defer u.store.discardTemp(tempFile) // of what was kept nothing is left there
+		defer u.store.discardTemp(tempFile) // has no effect once the file has been committed
 		tempWriter.w = tempFile
 		r = io.TeeReader(r, tempWriter)
 	}
@@ -155,7 +168,7 @@ func (u *Updater) install(ctx context.Context, r io.Reader, since int64) (releas
 	return release, nil
 }
 
-// acquireUpdateLease takes the circle's turn, or has it last longer.
+// acquireUpdateLease acquires or extends the circle-wide update lease.
 func (u *Updater) acquireUpdateLease(ctx context.Context) error {
 	if err := u.cfg.SetUpdateLease(ctx, true); err != nil {
 		return fmt.Errorf("%w: %w", ErrOtherBoxUpdating, err)
@@ -163,16 +176,16 @@ func (u *Updater) acquireUpdateLease(ctx context.Context) error {
 	return nil
 }
 
-// RequestRestart has Run return ErrRestartRequired.
+// RequestRestart makes [Updater.Run] return [ErrRestartRequired].
 func (u *Updater) RequestRestart() {
 	select {
 	case u.restartRequested <- struct{}{}:
-	default: // one waits already
+	default: // a restart is already pending
 	}
 }
 
-// writeAndActivate puts a release on the disk, and then has it start. The turn is taken anew for that: over
-// a slow line the file may have come for longer than one lasts.
+// writeAndActivate writes a release to disk and then activates it. It acquires the update lease
+// again before the activation, because a download over a slow connection may outlast the lease.
 func (u *Updater) writeAndActivate(ctx context.Context, d *bundle.Reader, release layout.ReleaseInfo) error {
 	u.cfg.Logger.Info("update begins", "release", release.Release)
 	if err := u.cfg.System.WriteRelease(d); err != nil {
@@ -191,7 +204,8 @@ func (u *Updater) writeAndActivate(ctx context.Context, d *bundle.Reader, releas
 	return nil
 }
 
-// bestEffortWriter writes as long as that works: a copy that is not whole is only not kept.
+// bestEffortWriter writes to w until the first error, and never fails itself. An incomplete copy of
+// the update file is simply not stored.
 type bestEffortWriter struct {
 	w   io.Writer
 	err error
@@ -205,7 +219,8 @@ func (l *bestEffortWriter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// checkInstallable judges an update by its list.
+// checkInstallable returns an error if the release that the update's header describes may not be
+// installed now.
 func (u *Updater) checkInstallable(release layout.ReleaseInfo) error {
 	switch running := u.cfg.Running; {
 	case release.Board != running.Board:
@@ -227,7 +242,7 @@ func (u *Updater) checkInstallable(release layout.ReleaseInfo) error {
 	return u.cfg.System.CheckTrialSupport()
 }
 
-// contextReader ends with its context.
+// contextReader is a reader that fails once its context is done.
 type contextReader struct {
 	ctx context.Context
 	r   io.Reader
@@ -241,11 +256,11 @@ func (r *contextReader) Read(b []byte) (int, error) {
 	return r.r.Read(b)
 }
 
-// Run confirms the release that runs once the box is healthy, and returns ErrRestartRequired when
-// an update was installed; nil when ctx ends.
+// Run confirms the running release once the box is healthy. It returns [ErrRestartRequired] when an
+// update has been installed, and nil when ctx is done.
 func (u *Updater) Run(ctx context.Context) error {
 	if err := u.confirmWhenHealthy(ctx); err != nil {
-		u.cfg.Logger.Error("update is not confirmed", "err", err) // the box runs on, and goes back by itself
+		u.cfg.Logger.Error("update is not confirmed", "err", err) // the box keeps running and rolls back automatically
 	}
 	select {
 	case <-ctx.Done():
@@ -255,7 +270,8 @@ func (u *Updater) Run(ctx context.Context) error {
 	}
 }
 
-// confirmWhenHealthy waits for health where the release is on trial.
+// confirmWhenHealthy waits until the box is healthy and then confirms the running release, if that
+// release is on trial.
 func (u *Updater) confirmWhenHealthy(ctx context.Context) error {
 	trial, err := u.cfg.System.OnTrial()
 	if err != nil || !trial {

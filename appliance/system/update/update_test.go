@@ -35,14 +35,15 @@ func testKey(name string) ed25519.PrivateKey {
 	return ed25519.NewKeyFromSeed(sum[:])
 }
 
-// testBox is a card in a folder, and the updater that runs on slot a of it.
+// testBox is an SD card simulated in a directory, and an updater that runs from slot A of that
+// card.
 type testBox struct {
 	*Updater
 	t   *testing.T
 	dir string
 }
 
-// cardInDir is the card in a folder, as a slot that runs sees it.
+// cardInDir returns the card in dir, as seen from the running slot.
 func cardInDir(dir string, running layout.Slot) CardSystem {
 	return CardSystem{slot.NewUEFILoader(dir, running), dir, func(s layout.Slot) string { return filepath.Join(dir, "root."+string(s)) }}
 }
@@ -99,14 +100,14 @@ func (b *testBox) bootEntries() (names []string) {
 	return names
 }
 
-// updateFiles are the files of the update.
+// updateFiles returns the files that the test update contains.
 func updateFiles() map[string]string {
 	return map[string]string{
 		"root": "new root", "boot/vmlinuz": strings.Repeat("new kernel", 3000), "boot/overlays/hat.dtbo": "hat", "boot/overlays/README": "x",
 	}
 }
 
-// buildUpdate makes an update file.
+// buildUpdate builds an update file that is signed with k.
 func buildUpdate(t testing.TB, k ed25519.PrivateKey, change ...func(*bundle.Header)) []byte {
 	t.Helper()
 	files := updateFiles()
@@ -196,7 +197,8 @@ func TestInstall_RejectedUpdateChangesNothing(t *testing.T) {
 	}
 }
 
-// TestInstall_NeverActivatesTruncatedUpdate cuts the file after each of many bytes.
+// TestInstall_NeverActivatesTruncatedUpdate truncates the update file at many offsets and checks
+// that no truncated update is activated.
 func TestInstall_NeverActivatesTruncatedUpdate(t *testing.T) {
 	complete := buildUpdate(t, testKey("us"))
 	for n := 0; n < len(complete); n += 1 + len(complete)/60 {
@@ -207,15 +209,15 @@ func TestInstall_NeverActivatesTruncatedUpdate(t *testing.T) {
 		if got, want := b.bootEntries(), []string{"redhen-1-a.conf"}; !slices.Equal(got, want) {
 			t.Errorf("after %d bytes: entries %q, want %q", n, got, want)
 		}
-		// And a whole one goes in after it.
+		// A complete update can still be installed afterwards.
 		if _, err := b.Install(t.Context(), bytes.NewReader(complete)); err != nil {
 			t.Errorf("after %d bytes: %v", n, err)
 		}
 	}
 }
 
-// Over a slow line a file may come for longer than a turn lasts: whoever took the next one
-// goes first, and the slot that was filled does not start.
+// TestInstall_FailsIfLeaseExpired covers a download that outlasts the update lease. The box that
+// acquired the lease in the meantime goes first, and the written slot is not activated.
 func TestInstall_FailsIfLeaseExpired(t *testing.T) {
 	asked, released := 0, false
 	b := newTestBox(t, func(c *Config) {
@@ -268,7 +270,7 @@ func TestInstall_RejectsConcurrentInstall(t *testing.T) {
 // slowStream is a stream between two boxes.
 type slowStream struct {
 	net.Conn
-	transferTime time.Duration // for a whole release
+	transferTime time.Duration // transfer time of a whole release
 }
 
 func (s slowStream) ReadFrom(r io.Reader) (int64, error) {
@@ -279,26 +281,28 @@ func (s slowStream) ReadFrom(r io.Reader) (int64, error) {
 func (s slowStream) CloseWrite() error { return nil }
 func (s slowStream) Reset() error      { return s.Close() }
 
-// newUpdatedPeer is a friend whose box runs release 11, over a line that takes so long for it.
+// newUpdatedPeer returns a PeerConfig with one peer that runs release 11. Downloading the release
+// from it takes the given time.
 func newUpdatedPeer(t *testing.T, transferTime time.Duration) PeerConfig {
 	t.Helper()
 	peer := newTestBox(t, func(c *Config) { c.StoreDir = t.TempDir() })
 	if _, err := peer.Install(t.Context(), bytes.NewReader(buildUpdate(t, testKey("us")))); err != nil {
 		t.Fatal(err)
 	}
-	peer.cfg.Running.Number = 11 // it restarted
+	peer.cfg.Running.Number = 11 // simulates the restart
 	return PeerConfig{
 		OnlinePeers: func() []ident.BoxID { return []ident.BoxID{"friend"} }, IsPinned: func() bool { return false }, CanaryPeriod: DefaultCanaryPeriod,
 		OpenStream: func(context.Context, ident.BoxID) (p2p.Stream, error) {
 			local, remote := net.Pipe()
-			go peer.HandleStream(t.Context(), "me", slowStream{remote, transferTime}) // ends when it has answered
+			go peer.HandleStream(t.Context(), "me", slowStream{remote, transferTime}) // ends after it has answered
 			return slowStream{local, 0}, nil
 		},
 	}
 }
 
-// Rule: a friend's uplink may be the slowest that people have, and be in use. What is broken off
-// begins anew each time: it would take the line for ever, and never come.
+// TestInstallFromPeer_ToleratesSlowUplink checks that a download may take hours, because a peer's
+// uplink may be very slow and in use. An aborted download starts from the beginning, so with a
+// short timeout it would occupy the uplink forever and never finish.
 func TestInstallFromPeer_ToleratesSlowUplink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newTestBox(t, func(c *Config) { c.StoreDir = t.TempDir() })
@@ -308,8 +312,9 @@ func TestInstallFromPeer_ToleratesSlowUplink(t *testing.T) {
 	})
 }
 
-// A power cut or a line that is down looks like a release that does not do well. So it is
-// left alone for a day, and for longer each time, but not for good.
+// TestRecordFailure_BacksOffExponentially checks that a failed release is retried after a day, and
+// after longer periods for further failures. It is never blocked permanently, because a power cut
+// or a network outage looks like a faulty release.
 func TestRecordFailure_BacksOffExponentially(t *testing.T) {
 	withStore := func(c *Config) { c.StoreDir = t.TempDir() }
 	b, now := newTestBox(t, withStore), time.Now().Add(48*time.Hour)
@@ -321,7 +326,7 @@ func TestRecordFailure_BacksOffExponentially(t *testing.T) {
 	}
 	for _, days := range []int{1, 2, 4, 8, 16, 16} {
 		tried, backoff := now, time.Duration(days)*24*time.Hour
-		for range 2 { // the diary may be slow to be written
+		for range 2 { // the call repeats until the event is logged
 			if got, err := b.RecordFailure(11, tried); err != nil || got != backoff {
 				t.Fatalf("pause of %v, %v; want %v", got, err, backoff)
 			}
@@ -335,8 +340,9 @@ func TestRecordFailure_BacksOffExponentially(t *testing.T) {
 	}
 }
 
-// Friends may run several releases. That one failed here does not make another that failed
-// before come back: the box would go from one to the other, with a restart each time.
+// TestRecordFailure_TracksEachRelease checks that the failure of one release does not end the
+// backoff of another. Peers may run several releases, and the box would otherwise alternate between
+// them with a restart each time.
 func TestRecordFailure_TracksEachRelease(t *testing.T) {
 	b, now := newTestBox(t, func(c *Config) { c.StoreDir = t.TempDir() }), time.Now()
 	for _, number := range []uint64{11, 12} {
@@ -351,8 +357,9 @@ func TestRecordFailure_TracksEachRelease(t *testing.T) {
 	}
 }
 
-// Rule: what stays as it is, is not written again. A box whose friends are away says every few
-// seconds what became of its update, and a card dies of that.
+// TestRecordFailure_WritesOnce checks that an unchanged failure is not written again. A box whose
+// peers are offline reports the outcome of its update every few seconds, and that many writes would
+// wear out the SD card.
 func TestRecordFailure_WritesOnce(t *testing.T) {
 	b, now := newTestBox(t, func(c *Config) { c.StoreDir = t.TempDir() }), time.Now()
 	file, before := b.store.path(statedir.UpdateHistoryFile), now.Add(-time.Hour).Truncate(time.Second)
@@ -368,7 +375,7 @@ func TestRecordFailure_WritesOnce(t *testing.T) {
 	}
 }
 
-// fakeLoader is a boot loader that remembers.
+// fakeLoader is a boot loader that records when the release was confirmed.
 type fakeLoader struct {
 	slot.Loader
 	onTrial     bool
@@ -469,7 +476,8 @@ func TestLocalConfig_ReportsNoSlotsWithoutCard(t *testing.T) {
 	}
 }
 
-// Half an update file, left by a power cut, does not take the room of people's files for ever.
+// TestInstall_RemovesLeftoverTempFile checks that a partial update file from a power cut is
+// removed, so that it does not use disk space forever.
 func TestInstall_RemovesLeftoverTempFile(t *testing.T) {
 	b := newTestBox(t, func(c *Config) { c.StoreDir = t.TempDir() })
 	leftover := b.store.createTemp()
@@ -482,7 +490,8 @@ func TestInstall_RemovesLeftoverTempFile(t *testing.T) {
 	}
 }
 
-// A friend whose file has rotted offers it all the same, and must not stand before the others for ever.
+// TestFindBestOffer_VariesPeer checks that the source of a download varies. A peer with a corrupt
+// file still offers it, and must not block the other peers forever.
 func TestFindBestOffer_VariesPeer(t *testing.T) {
 	b, from := newTestBox(t), newUpdatedPeer(t, 0)
 	from.OnlinePeers = func() []ident.BoxID { return []ident.BoxID{"one", "other"} }

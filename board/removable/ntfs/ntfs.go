@@ -1,4 +1,5 @@
-// Package ntfs reads the disks of Windows, for which the kernels of the images have no driver.
+// Package ntfs reads NTFS, the file system of Windows. The kernels of the system images have no
+// driver for it.
 package ntfs
 
 import (
@@ -17,32 +18,34 @@ import (
 )
 
 const (
+	// rootDirRecord is the number of the root directory's record in the master file table (MFT).
 	rootDirRecord   = 5
-	firstUserRecord = 24 // those before are the file system's own
-	// maxCachedEntries bounds the names whose records are remembered.
+	firstUserRecord = 24 // earlier MFT records hold the file system's own metadata
+	// maxCachedEntries limits the number of directory entries whose records are cached.
 	maxCachedEntries = 100_000
 )
 
-// Attributes of a file whose bytes are not on the disk as they are ([MS-FSCC] 2.6).
+// Attributes of files whose content is not stored verbatim on the disk ([MS-FSCC] 2.6).
 const (
-	attrSparse, attrReparsePoint = 0x200, 0x400 // both: packed by Windows itself, or a stand-in for a file in a cloud
+	attrSparse, attrReparsePoint = 0x200, 0x400 // both set: compressed by Windows itself, or a placeholder for a cloud file
 	attrStoredRemotely           = 0x1000 | 0x40000 | 0x400000
 	attrEncrypted                = 0x4000
 )
 
-// ErrCorrupt says that the disk has something that NTFS cannot have.
+// ErrCorrupt means that the disk contains data that is not valid NTFS.
 var ErrCorrupt = errors.New("ntfs: damaged")
 
-// Volume is one that is open. It is safe for concurrent use.
+// Volume is an open NTFS volume. It is safe for concurrent use.
 type Volume struct {
-	mu               sync.Mutex // guards all
+	mu               sync.Mutex // guards all fields
 	device           *errorRecordingDevice
 	ntfs             *parser.NTFSContext
-	dirCache         map[string]map[string]*fileInfo // by path and name
+	dirCache         map[string]map[string]*fileInfo // by directory path and entry name
 	numCachedEntries int
 }
 
-// errorRecordingDevice remembers an error of the disk: the parser passes over what it cannot read, and fills it with zeros.
+// errorRecordingDevice is a device file that records read errors. It is needed because the parser
+// skips what it cannot read and fills it with zeros.
 type errorRecordingDevice struct {
 	*os.File
 	err error
@@ -59,7 +62,7 @@ func (d *errorRecordingDevice) ReadAt(b []byte, off int64) (int, error) {
 	return n, err
 }
 
-// Open opens the volume on a device.
+// Open opens the NTFS volume on the named device.
 func Open(name string) (*Volume, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -82,7 +85,8 @@ func Open(name string) (*Volume, error) {
 // Close closes the device.
 func (v *Volume) Close() error { return v.device.Close() }
 
-// withParser calls the parser; what it met on the way is an error.
+// withParser calls fn, which uses the parser, while holding the lock. It turns a panic or a read
+// error during the call into an error.
 func (v *Volume) withParser(fn func() error) (err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -97,10 +101,11 @@ func (v *Volume) withParser(fn func() error) (err error) {
 	return fn()
 }
 
-// ReadDir lists a folder by name, "." for the top. With an error it returns what could be read.
+// ReadDir lists a directory, sorted by name. The root directory is ".". On error it also returns
+// the entries that could be read.
 func (v *Volume) ReadDir(name string) (entries []fs.DirEntry, _ error) {
 	err := v.withParser(func() error {
-		delete(v.dirCache, path.Clean(name)) // so that what cannot be read is told
+		delete(v.dirCache, path.Clean(name)) // bypass the cache so that read errors are reported
 		all, err := v.cachedDirEntries(path.Clean(name))
 		for _, i := range all {
 			entries = append(entries, fs.FileInfoToDirEntry(i))
@@ -117,12 +122,13 @@ func (v *Volume) lookup(name string) (*fileInfo, error) {
 	}
 	all, err := v.cachedDirEntries(path.Dir(name))
 	if i := all[path.Base(name)]; i != nil {
-		v.device.err = nil // of its neighbours
+		v.device.err = nil // an error concerned other entries of the directory
 		return i, nil
 	}
 	return nil, errors.Join(err, fs.ErrNotExist)
 }
 
+// cachedDirEntries returns the entries of a directory by name, from the cache if possible.
 func (v *Volume) cachedDirEntries(name string) (map[string]*fileInfo, error) {
 	if all, ok := v.dirCache[name]; ok {
 		return all, nil
@@ -139,10 +145,11 @@ func (v *Volume) cachedDirEntries(name string) (map[string]*fileInfo, error) {
 	return all, err
 }
 
-// maxIndexBytes bounds the index of one folder, in bytes: that of some 300,000 names.
+// maxIndexBytes limits the size of one directory's index. It is enough for about 300,000 names.
 const maxIndexBytes = 64 << 20
 
-// readDirRecord goes by the records of the files: an index may still name what was removed or moved.
+// readDirRecord reads the entries of the directory with the given MFT record. It checks each file's
+// own record, because an index may still list files that were deleted or moved.
 func (v *Volume) readDirRecord(dirRecord int64) (all map[string]*fileInfo, err error) {
 	dir, err := v.ntfs.GetMFT(dirRecord)
 	if err != nil {
@@ -169,7 +176,8 @@ func (v *Volume) readDirRecord(dirRecord int64) (all map[string]*fileInfo, err e
 	return all, err
 }
 
-// fileInfoOf returns nil for what is not in the folder.
+// fileInfoOf returns the file information in an MFT entry, or nil if the file is not in the given
+// directory.
 func (v *Volume) fileInfoOf(e *parser.MFT_ENTRY, dirRecord int64) *fileInfo {
 	i := &fileInfo{isDir: e.Flags().IsSet("DIRECTORY")}
 	for _, n := range e.FileName(v.ntfs) {
@@ -191,7 +199,8 @@ func (v *Volume) fileInfoOf(e *parser.MFT_ENTRY, dirRecord int64) *fileInfo {
 	return i
 }
 
-// Open opens a file or folder. A file is an io.ReaderAt; one that is encrypted, or kept elsewhere, is fs.ErrPermission.
+// Open opens a file or directory. A file implements io.ReaderAt. Opening a file that is encrypted
+// or whose content is stored elsewhere fails with fs.ErrPermission.
 func (v *Volume) Open(name string) (fs.File, error) {
 	f := &openFile{}
 	err := v.withParser(func() (err error) {
@@ -216,12 +225,13 @@ func (v *Volume) Open(name string) (fs.File, error) {
 	return f, nil
 }
 
+// contentReader reads the content of one file.
 type contentReader struct {
 	volume *Volume
 	data   io.ReaderAt
 }
 
-// ReadAt is asked only for what the file has.
+// ReadAt is called only for ranges that lie within the file.
 func (s contentReader) ReadAt(b []byte, off int64) (int, error) {
 	err := s.volume.withParser(func() error {
 		for done := 0; done < len(b); {

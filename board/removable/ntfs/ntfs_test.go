@@ -14,7 +14,8 @@ import (
 	"testing"
 )
 
-// makeTestImage returns an image that the programs of NTFS-3G wrote, and its files.
+// makeTestImage creates a disk image with the NTFS-3G tools. It returns the image's path and the
+// files in it.
 func makeTestImage(t testing.TB) (image string, files map[string][]byte) {
 	if _, err := exec.LookPath("ntfscp"); err != nil {
 		t.Fatal(err)
@@ -23,7 +24,7 @@ func makeTestImage(t testing.TB) (image string, files map[string][]byte) {
 	image, sourceFile := filepath.Join(dir, "disk"), filepath.Join(dir, "file")
 	err := errors.Join(os.WriteFile(image, make([]byte, 4<<20), 0o600), exec.Command("mkntfs", "-FQq", image).Run())
 	files = map[string][]byte{"Grüße 🥚.jpg": make([]byte, 700_001), "empty": {}}
-	for i := range 30 { // more than the folder's own record holds
+	for i := range 30 { // more than fit into the directory's own MFT record
 		files[fmt.Sprintf("a photo with a long name %d.jpg", i)] = make([]byte, 1+i*300)
 	}
 	noise := rand.NewChaCha8([32]byte{})
@@ -77,7 +78,8 @@ func TestVolume_ReadsFilesAndDetectsTruncation(t *testing.T) {
 	}
 }
 
-// FuzzRecords changes the boot sector and the records of the files: reading ends, without a panic.
+// FuzzRecords corrupts the boot sector and the file records, and checks that reading terminates
+// without a panic.
 func FuzzRecords(f *testing.F) {
 	image, _ := makeTestImage(f)
 	imageBytes, _ := os.ReadFile(image)

@@ -13,29 +13,29 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4/server4"
 )
 
-// Addresses that are given out: the last byte of the first and the last one, for so long.
+// The DHCP pool: the last byte of its first and its last address, and the duration of a lease.
 const (
 	firstHostByte, lastHostByte = 10, 250
 	leaseDuration               = 10 * time.Minute
 )
 
-// dhcpServer gives out addresses, to each guest the same as long as there are enough.
+// dhcpServer assigns addresses to clients. A client keeps its address until the pool is exhausted.
 type dhcpServer struct {
-	serverIP net.IP // that gives them out
+	serverIP net.IP
 
-	mu           sync.Mutex // guards given and next
+	mu           sync.Mutex // guards assigned and nextHostByte
 	assigned     map[string]byte
 	nextHostByte byte
 }
 
-// addressFor returns the address of a guest.
+// addressFor returns the address of a client, and assigns one if the client has none.
 func (d *dhcpServer) addressFor(client net.HardwareAddr) net.IP {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	n, ok := d.assigned[client.String()]
 	if !ok {
 		if d.nextHostByte < firstHostByte || d.nextHostByte > lastHostByte {
-			d.nextHostByte, d.assigned = firstHostByte, map[string]byte{} // all are out: it begins anew
+			d.nextHostByte, d.assigned = firstHostByte, map[string]byte{} // the pool is exhausted, so start over
 		}
 		n = d.nextHostByte
 		d.nextHostByte++
@@ -46,7 +46,8 @@ func (d *dhcpServer) addressFor(client net.HardwareAddr) net.IP {
 	return ip
 }
 
-// replyTo is what a guest gets to a message; nil: nothing (RFC 2131, 4.3).
+// replyTo returns the reply to a client's message, or nil if no reply is to be sent (RFC 2131,
+// 4.3).
 func (d *dhcpServer) replyTo(m *dhcpv4.DHCPv4) (*dhcpv4.DHCPv4, error) {
 	serverIP, clientIP := d.serverIP, d.addressFor(m.ClientHWAddr)
 	replyType := dhcpv4.MessageTypeOffer
@@ -59,7 +60,7 @@ func (d *dhcpServer) replyTo(m *dhcpv4.DHCPv4) (*dhcpv4.DHCPv4, error) {
 			wanted = m.ClientIPAddr
 		}
 		if server := m.ServerIdentifier(); server != nil && !server.Equal(serverIP) {
-			return nil, nil // it took another's offer
+			return nil, nil // the client accepted another server's offer
 		}
 		if !wanted.Equal(clientIP) {
 			return dhcpv4.NewReplyFromRequest(m, dhcpv4.WithMessageType(dhcpv4.MessageTypeNak), dhcpv4.WithOption(dhcpv4.OptServerIdentifier(serverIP)))
@@ -72,14 +73,14 @@ func (d *dhcpServer) replyTo(m *dhcpv4.DHCPv4) (*dhcpv4.DHCPv4, error) {
 		dhcpv4.WithNetmask(net.CIDRMask(24, 32)), dhcpv4.WithRouter(serverIP), dhcpv4.WithDNS(serverIP))
 }
 
-// ServeDHCP gives out addresses of the network box/24 on an interface until ctx ends.
-// Router and name server are box, an IPv4 address that the interface has.
+// ServeDHCP runs a DHCP server for the network serverIP/24 on an interface until ctx is done. It
+// announces serverIP as router and DNS server. serverIP must be an IPv4 address of the interface.
 func ServeDHCP(ctx context.Context, iface string, serverIP netip.Addr) error {
 	d := &dhcpServer{serverIP: serverIP.AsSlice(), assigned: map[string]byte{}, nextHostByte: firstHostByte}
 	s, err := server4.NewServer(iface, &net.UDPAddr{IP: net.IPv4zero, Port: dhcpv4.ServerPort}, func(conn net.PacketConn, peer net.Addr, m *dhcpv4.DHCPv4) {
 		reply, err := d.replyTo(m)
 		if err == nil && reply != nil {
-			conn.WriteTo(reply.ToBytes(), peer) // who does not get it asks again
+			conn.WriteTo(reply.ToBytes(), peer) // a client that misses the reply asks again
 		}
 	})
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 )
 
-// serveDNS answers every question for a name with the box's address, until ctx ends.
+// serveDNS answers every DNS query with the box's address until ctx is done.
 func serveDNS(ctx context.Context) error {
 	conn, err := net.ListenPacket("udp4", BoxIP+":53")
 	if err != nil {
@@ -27,13 +27,13 @@ func serveDNS(ctx context.Context) error {
 			return err
 		}
 		if reply, err := answerDNSQuery(b[:n]); err == nil {
-			conn.WriteTo(reply, from) // who does not get it asks again
+			conn.WriteTo(reply, from) // a client that misses the reply asks again
 		}
 	}
 }
 
-// answerDNSQuery answers a question: with the address of the box for an IPv4 address, with
-// nothing for what else may be asked. The answer is good for this moment only.
+// answerDNSQuery returns the reply to a DNS query. A query for an A record gets the box's address,
+// and any other query gets an empty answer. The TTL is zero, so clients do not cache the answer.
 func answerDNSQuery(query []byte) ([]byte, error) {
 	var p dnsmessage.Parser
 	h, err := p.Start(query)

@@ -1,6 +1,6 @@
-// Package hotspot is the network that a box opens itself, while it has no other: hostapd
-// makes it, and every name in it leads to the box, so that a phone opens the box's page
-// by itself. Nothing leads from it to the internet.
+// Package hotspot runs the Wi-Fi access point that a box opens while it has no other network.
+// hostapd provides the access point. It acts as a captive portal: every DNS name resolves to the
+// box, so a phone opens the box's web UI by itself. The hotspot has no route to the internet.
 package hotspot
 
 import (
@@ -23,30 +23,30 @@ import (
 	"redhen/board/wifi"
 )
 
-// Addresses of the network.
+// The addresses of the hotspot network.
 const (
-	BoxIP           = "192.168.77.1" // of the box
+	BoxIP           = "192.168.77.1"
 	prefixLenSuffix = "/24"
 	PortalURL       = "http://" + BoxIP + "/"
 )
 
-// Config says what to open. All but Password, Country and Logger are needed.
+// Config configures the hotspot. All fields except Password, Country and Logger are required.
 type Config struct {
 	Iface       string
 	HostapdPath string // path of hostapd
-	ConfigDir   string // where its settings may be; only for us
+	ConfigDir   string // private directory for hostapd's configuration file
 	SSID        string
-	Password    func() string // 8–63 bytes; nil or empty: it is open to everybody
-	Country     func() string // two letters; nil or empty: not known
+	Password    func() string // 8–63 bytes; nil or empty for an open network
+	Country     func() string // two letters; nil or empty if unknown
 	Logger      *slog.Logger
 }
 
-// AccessPoint is the one that a box opens. It is a wifi.Hotspot.
+// AccessPoint is the hotspot of a box. It implements wifi.Hotspot.
 type AccessPoint struct{ cfg Config }
 
 var _ wifi.Hotspot = (*AccessPoint)(nil)
 
-// New returns a Network that is not open yet.
+// New returns an AccessPoint that is not open yet.
 func New(cfg Config) *AccessPoint {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -62,7 +62,7 @@ func New(cfg Config) *AccessPoint {
 // Name implements wifi.Hotspot.
 func (ap *AccessPoint) Name() string { return ap.cfg.SSID }
 
-// startTimeout is how long hostapd may take until the network is open.
+// startTimeout is how long hostapd may take to bring the access point up.
 const startTimeout = 20 * time.Second
 
 // Run implements wifi.Hotspot.
@@ -89,11 +89,11 @@ func (ap *AccessPoint) Run(ctx context.Context) error {
 	if err := ifaddr.Add(ap.cfg.Iface, BoxIP+prefixLenSuffix); err != nil {
 		return err
 	}
-	defer ifaddr.ClearIPv4(ap.cfg.Iface) // the interface may be gone
+	defer ifaddr.ClearIPv4(ap.cfg.Iface) // ignore the error: the interface may be gone
 	return ap.serve(ctx, c)
 }
 
-// serve gives out addresses and answers for names until ctx ends.
+// serve serves DHCP and DNS until ctx is done or hostapd exits.
 func (ap *AccessPoint) serve(ctx context.Context, c *subprocess.Child) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return ServeDHCP(ctx, ap.cfg.Iface, netip.MustParseAddr(BoxIP)) })
@@ -109,7 +109,7 @@ func (ap *AccessPoint) serve(ctx context.Context, c *subprocess.Child) error {
 	return group.Wait()
 }
 
-// waitUntilUp waits until the network is open.
+// waitUntilUp waits until hostapd has brought the interface up.
 func (ap *AccessPoint) waitUntilUp(ctx context.Context, c *subprocess.Child) error {
 	state := filepath.Join("/sys/class/net", ap.cfg.Iface, "operstate")
 	tick := time.NewTicker(100 * time.Millisecond)
@@ -144,7 +144,7 @@ func (ap *AccessPoint) NumClients() int {
 		if i.Name == ap.cfg.Iface {
 			clients, err := c.StationInfo(i)
 			if err != nil {
-				return 0 // nobody is on it
+				return 0 // no client is connected
 			}
 			return len(clients)
 		}
@@ -152,7 +152,7 @@ func (ap *AccessPoint) NumClients() int {
 	return 0
 }
 
-// renderHostapdConfig is the file that tells hostapd what to open.
+// renderHostapdConfig returns the configuration file for hostapd.
 func renderHostapdConfig(iface, ssid, password, country string) ([]byte, error) {
 	if n := len(password); n != 0 && (n < 8 || n > 63) || strings.ContainsAny(password, "\r\n\x00") {
 		return nil, errors.New("open setup network: a password has 8 to 63 characters")

@@ -27,7 +27,8 @@ func TestRenderHostapdConfig(t *testing.T) {
 	}
 }
 
-// sendDHCPMessage sends a message to the desk and returns what it answers.
+// sendDHCPMessage sends a message to the server from a client whose MAC address ends in macSuffix,
+// and returns the reply.
 func sendDHCPMessage(t *testing.T, d *dhcpServer, macSuffix byte, modifiers ...dhcpv4.Modifier) *dhcpv4.DHCPv4 {
 	t.Helper()
 	m, err := dhcpv4.New(append([]dhcpv4.Modifier{dhcpv4.WithHwAddr(net.HardwareAddr{2, 0, 0, 0, 0, macSuffix})}, modifiers...)...)
@@ -83,12 +84,12 @@ func FuzzAddresses(f *testing.F) {
 	f.Add(m.ToBytes())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if m, err := dhcpv4.FromBytes(b); err == nil {
-			(&dhcpServer{serverIP: net.IP{10, 0, 0, 1}, assigned: map[string]byte{}, nextHostByte: firstHostByte}).replyTo(m) // it must not panic
+			(&dhcpServer{serverIP: net.IP{10, 0, 0, 1}, assigned: map[string]byte{}, nextHostByte: firstHostByte}).replyTo(m) // must not panic
 		}
 	})
 }
 
-// encodeDNSQuery puts a question for a name.
+// encodeDNSQuery returns an encoded DNS query of the given type.
 func encodeDNSQuery(t *testing.T, kind dnsmessage.Type) []byte {
 	t.Helper()
 	m := dnsmessage.Message{Header: dnsmessage.Header{ID: 7, RecursionDesired: true},
@@ -129,5 +130,5 @@ func TestAnswerDNSQuery_ResolvesEveryNameToBox(t *testing.T) {
 
 func FuzzNames(f *testing.F) {
 	f.Add([]byte("\x00\x07\x01\x00\x00\x01\x00\x00\x00\x00\x00\x00\x01a\x00\x00\x01\x00\x01"))
-	f.Fuzz(func(t *testing.T, b []byte) { answerDNSQuery(b) }) // it must not panic
+	f.Fuzz(func(t *testing.T, b []byte) { answerDNSQuery(b) }) // must not panic
 }

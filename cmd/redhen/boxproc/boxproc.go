@@ -1,6 +1,6 @@
-// Package boxproc runs boxes as child processes of this program, each with a state
-// folder and ports of its own on the loopback address, and ends them by their
-// process IDs. A child ends by itself when this process is gone, however it ended.
+// Package boxproc runs boxes as child processes of this program. Each box has its own state
+// directory and its own ports on the loopback address, and is stopped by its process ID. A child
+// exits by itself when this process exits, however that happens.
 package boxproc
 
 import (
@@ -19,39 +19,40 @@ import (
 	"redhen/appliance/frontend/api"
 )
 
-// Patience of the parent, for slow machines.
+// The parent's timeouts, which allow for slow machines, and its polling interval.
 const (
 	startTimeout = 3 * time.Minute
 	stopTimeout  = time.Minute
 	pollInterval = 20 * time.Millisecond
 )
 
-// Config says how a box runs.
+// Config describes how to run a box.
 type Config struct {
-	Program    string // the path of redhen
-	StateDir   string // state directory
-	LogFile    string // file that gets what it prints
+	Program    string // path of the redhen binary
+	StateDir   string
+	LogFile    string // receives the box's output
 	HTTPAddr   string // "127.0.0.1:port"; see FreePort
 	P2PPort    int
-	ServeOnLAN bool // the pages are at all addresses of the machine
-	// NetNamespace is the network namespace in which it runs, reached by other boxes at all its
-	// addresses; "" = this one, and the loopback address alone.
+	ServeOnLAN bool // serve the web UI on all addresses of the machine
+	// NetNamespace is the network namespace in which the box runs. Other boxes can then reach it at
+	// all its addresses. If it is empty, the box runs in the current namespace and listens for
+	// other boxes only on the loopback address.
 	NetNamespace string
-	// ExtraFlags are given to redhen run after all others, and win over them.
+	// ExtraFlags are passed to "redhen run" after all other flags, so they take precedence.
 	ExtraFlags []string
 }
 
-// Box is a running child.
+// Box is a box that runs as a child process.
 type Box struct {
 	Config
 	*api.Client
 
 	cmd    *exec.Cmd
-	stdin  io.Closer     // the child ends when it is closed
-	exited chan struct{} // closed when the process is gone
+	stdin  io.Closer     // the child exits when this is closed
+	exited chan struct{} // closed when the process has exited
 }
 
-// Start starts a box and returns when it answers.
+// Start starts a box and waits until it answers requests.
 func Start(ctx context.Context, cfg Config) (*Box, error) {
 	log, err := os.OpenFile(cfg.LogFile, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -72,7 +73,7 @@ func Start(ctx context.Context, cfg Config) (*Box, error) {
 	args = append(args, cfg.ExtraFlags...)
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Stdout, cmd.Stderr = log, log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C is for the parent
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C reaches only the parent
 	input, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, fmt.Errorf("start box: %w", err)
@@ -81,8 +82,8 @@ func Start(ctx context.Context, cfg Config) (*Box, error) {
 		return nil, fmt.Errorf("start box: %w", err)
 	}
 	b := &Box{Config: cfg, Client: api.NewClient(cfg.StateDir), cmd: cmd, stdin: input, exited: make(chan struct{})}
-	go func() { // ends with the process
-		cmd.Wait() // how it ended says its log
+	go func() { // exits with the process
+		cmd.Wait() // the box's log shows how it exited
 		close(b.exited)
 	}()
 	if err := b.waitUntilReady(ctx); err != nil {
@@ -92,7 +93,7 @@ func Start(ctx context.Context, cfg Config) (*Box, error) {
 	return b, nil
 }
 
-// waitUntilReady waits until the box answers.
+// waitUntilReady waits until the box answers requests.
 func (b *Box) waitUntilReady(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
@@ -110,19 +111,20 @@ func (b *Box) waitUntilReady(ctx context.Context) error {
 	}
 }
 
-// URL is where its pages are, without a slash at the end.
+// URL returns the base URL of the box's web UI, without a trailing slash.
 func (b *Box) URL() string { return "http://" + b.HTTPAddr }
 
-// Exited is closed when the process is gone.
+// Exited returns a channel that is closed when the process has exited.
 func (b *Box) Exited() <-chan struct{} { return b.exited }
 
-// PID is the process.
+// PID returns the ID of the box's process.
 func (b *Box) PID() int { return b.cmd.Process.Pid }
 
-// Stop has the box end in good order, and kills it when it does not; its log says so.
+// Stop shuts the box down gracefully. If the box does not exit in time, Stop kills it and notes
+// that in the box's log.
 func (b *Box) Stop() {
 	b.stdin.Close()
-	b.cmd.Process.Signal(syscall.SIGTERM) // fails when it is gone already
+	b.cmd.Process.Signal(syscall.SIGTERM) // fails if the process has already exited
 	select {
 	case <-b.exited:
 	case <-time.After(stopTimeout):
@@ -131,17 +133,17 @@ func (b *Box) Stop() {
 	}
 }
 
-// appendToLog adds a line of the parent to the log.
+// appendToLog appends a line from the parent to the box's log.
 func (b *Box) appendToLog(line string) {
 	log, err := os.OpenFile(b.LogFile, os.O_APPEND|os.O_WRONLY, 0)
 	if err != nil {
-		return // its folder is gone: nobody reads it any more
+		return // the directory is gone, so nobody will read the log
 	}
 	defer log.Close()
 	fmt.Fprintln(log, line)
 }
 
-// StopAll stops boxes side by side; nil ones are passed over.
+// StopAll stops boxes concurrently. It skips nil entries.
 func StopAll(boxes ...*Box) {
 	var all sync.WaitGroup
 	for _, b := range boxes {
@@ -152,13 +154,13 @@ func StopAll(boxes ...*Box) {
 	all.Wait()
 }
 
-// Kill ends the box as a fire would, and returns when the process is gone.
+// Kill kills the box without warning, as a fire would, and waits until the process has exited.
 func (b *Box) Kill() {
-	b.cmd.Process.Kill() // fails when it is gone already
+	b.cmd.Process.Kill() // fails if the process has already exited
 	<-b.exited
 }
 
-// RunCommand runs one redhen command on a box's state directory and returns what it printed.
+// RunCommand runs one redhen command on a box's state directory and returns its standard output.
 func RunCommand(ctx context.Context, program, dir, input string, args ...string) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, program, append([]string{"--state", dir, "--json"}, args...)...)
 	cmd.Stdin = strings.NewReader(input)
@@ -171,7 +173,8 @@ func RunCommand(ctx context.Context, program, dir, input string, args ...string)
 	return out, nil
 }
 
-// StartOnFreePorts starts the box of a name below dir, on free ports.
+// StartOnFreePorts starts a box on free ports. Its state directory and log file are in dir and are
+// named after name.
 func StartOnFreePorts(ctx context.Context, program, dir, name string) (*Box, error) {
 	httpPort, err := FreePort()
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"redhen/appliance/health/status"
 )
 
-// writeFakeProgram makes a program that answers "run" in its own way.
+// writeFakeProgram writes a shell script that replaces the redhen binary, and returns its path.
 func writeFakeProgram(t *testing.T, body string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "program")
@@ -45,10 +45,10 @@ func TestFreePort_FreeForTCPAndUDP(t *testing.T) {
 	u.Close()
 }
 
-// Rule: a box that is down finds its port free, however many others begin meanwhile.
+// A stopped box finds its port free, however many other boxes start in the meantime.
 func TestFreePort_NeverRepeats(t *testing.T) {
 	given := map[int]bool{}
-	for range 600 { // by chance alone, eight would be given twice
+	for range 600 { // by chance alone, about eight ports would be returned twice
 		port, err := FreePort()
 		if err != nil || given[port] {
 			t.Fatalf("port %d after %d others: %v", port, len(given), err)
@@ -64,7 +64,7 @@ func TestStart_ReportsLogOnEarlyExit(t *testing.T) {
 	}
 }
 
-// Rule: what a failed test shows of a box fits on a screen.
+// The log excerpt that a failed test shows fits on a screen.
 func TestLogTail_ShortensLines(t *testing.T) {
 	log := filepath.Join(t.TempDir(), "log")
 	logText := "first\ntime=2026-11-25T10:38:51.340Z level=INFO msg=\"box is there\" box=x\n" + strings.Repeat("y", 5000) + "\n"
@@ -80,7 +80,7 @@ func TestLogTail_ShortensLines(t *testing.T) {
 	}
 }
 
-// Rule: what a failed test shows of a circle names houses, spaces and faults.
+// The status summary that a failed test shows names the houses, spaces and faults.
 func TestFormatStatus(t *testing.T) {
 	got := FormatStatus(status.Report{
 		Safe: "no", SummaryText: "Not everything is safe.",

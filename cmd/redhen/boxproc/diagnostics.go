@@ -9,7 +9,7 @@ import (
 	"redhen/appliance/health/status"
 )
 
-// LogTail are the last lines of a box's log. See LastLines.
+// LogTail returns the last lines of a box's log file. See LastLines.
 func LogTail(logFile string, lines int) string {
 	output, err := os.ReadFile(logFile)
 	if err != nil {
@@ -18,8 +18,9 @@ func LogTail(logFile string, lines int) string {
 	return LastLines(string(output), lines)
 }
 
-// LastLines are the last lines of what a program said, shortened: what a test that failed
-// shows of each. The check is often read by its last screen alone.
+// LastLines returns the last lines of a program's output, each of them shortened. A failed test
+// shows this for every program. It is kept short because people often read only the last screen of
+// a test run.
 func LastLines(output string, lines int) string {
 	all := strings.Split(strings.TrimSpace(output), "\n")
 	all = all[max(0, len(all)-lines):]
@@ -31,7 +32,8 @@ func LastLines(output string, lines int) string {
 
 var logPrefixPattern = regexp.MustCompile(`^time=\S+T([0-9:.]+)\S* (level=INFO )?(msg=)?`)
 
-// shortenLogLine leaves of a line the time of day and what a screen has room for.
+// shortenLogLine reduces a log line's timestamp to the time of day, and truncates the line to fit
+// on a screen.
 func shortenLogLine(line string) string {
 	const maxLineLen = 200
 	line = logPrefixPattern.ReplaceAllString(line, "$1 ")
@@ -41,7 +43,7 @@ func shortenLogLine(line string) string {
 	return line
 }
 
-// FormatStatus is a report in a few lines, for those who look for what went wrong.
+// FormatStatus summarises a status report in a few lines, for diagnosing a failure.
 func FormatStatus(r status.Report) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "safe: %s. %s\n", r.Safe, r.SummaryText)

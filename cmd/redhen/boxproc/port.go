@@ -7,8 +7,9 @@ import (
 	"syscall"
 )
 
-// FreePort returns a port of 127.0.0.1 that is free for TCP and UDP. While this process lives, it is given
-// to no other caller, in any process, and to no passing connection: a box that ended finds its port free.
+// FreePort returns a port of 127.0.0.1 that is free for both TCP and UDP. While this process lives,
+// the port is not given to another caller in any process, nor used as the ephemeral port of a
+// connection. A box that restarts therefore finds its port free.
 func FreePort() (int, error) {
 	const from, to = 10_000, 32_768
 	for range 100 {
@@ -25,8 +26,9 @@ func FreePort() (int, error) {
 	return 0, errors.New("find a free port: none is free for both TCP and UDP")
 }
 
-// reservePort binds a socket that never listens and is never closed. It does so alone, and then lets in who
-// binds with SO_REUSEADDR, as servers do (socket(7)).
+// reservePort binds a socket to the port. The socket never listens and is never closed. It binds
+// exclusively and sets SO_REUSEADDR afterwards. From then on, sockets that set SO_REUSEADDR, as
+// servers do, can bind the port too (socket(7)).
 func reservePort(port int) error {
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {

@@ -12,13 +12,14 @@ import (
 	"time"
 )
 
-// albumPhotoCount is how many of the newest photos the person shows.
+// albumPhotoCount is the number of newest photos that the demo user shares.
 const albumPhotoCount = 9
 
-// userCheckboxPattern finds the people on the page that asks who sees something.
+// userCheckboxPattern matches the checkboxes for users on the form that asks who may see an album.
 var userCheckboxPattern = regexp.MustCompile(`name="who" value="(\w+)"`)
 
-// shareAlbum has the person show photos to all keepers, by the pages. The first of them gives a heart, and comments.
+// shareAlbum uses the web UI to share an album of the demo user's photos with all keepers. The
+// first keeper then likes a photo and comments on it.
 func (d *demoCircle) shareAlbum(ctx context.Context, uploads []davRequest) error {
 	robin, err := d.logIn(ctx, 0, userLogin)
 	if err != nil {
@@ -30,7 +31,7 @@ func (d *demoCircle) shareAlbum(ctx context.Context, uploads []davRequest) error
 			form.Add("pick", s.path)
 		}
 	}
-	for len(form["who"]) == 0 { // the boxes may still be agreeing on their level
+	for len(form["who"]) == 0 { // the boxes may still be agreeing on their format level
 		time.Sleep(100 * time.Millisecond)
 		_, body, err := robin.send(ctx, http.MethodGet, "/albums/show", nil)
 		if err != nil {
@@ -58,7 +59,7 @@ func (d *demoCircle) shareAlbum(ctx context.Context, uploads []davRequest) error
 	return err
 }
 
-// webSession is somebody who is logged in at a box.
+// webSession is the session of a user who is logged in to a box's web UI.
 type webSession struct {
 	client  http.Client
 	baseURL string
@@ -74,7 +75,7 @@ func (d *demoCircle) logIn(ctx context.Context, box int, login string) (*webSess
 	return v, err
 }
 
-// send returns the path and the text of the page that a request leads to.
+// send sends a request, follows redirects, and returns the path and the body of the final page.
 func (v *webSession) send(ctx context.Context, method, path string, form url.Values) (finalPath, body string, err error) {
 	req, err := http.NewRequestWithContext(ctx, method, v.baseURL+path, newBodyReader(form.Encode()))
 	if err != nil {

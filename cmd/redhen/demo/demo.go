@@ -1,6 +1,6 @@
-// Package demo is a circle of several houses on one machine: each box a process of
-// its own, founded and paired through the local interface, with an account that has
-// some photos, files and sites.
+// Package demo runs a circle of several houses on one machine. Each box is a separate process, and
+// the circle is created and joined through the boxes' local API. The demo has one user account with
+// sample photos, files and sites.
 package demo
 
 import (
@@ -28,18 +28,18 @@ import (
 	"redhen/provision/qr"
 )
 
-// Config says how large the demo is.
+// Config configures a demo.
 type Config struct {
-	Program         string    // the path of redhen
-	Out             io.Writer // is told where everything is
+	Program         string    // path of the redhen binary
+	Out             io.Writer // receives the addresses and instructions
 	NumBoxes        int       // 1 to 9
-	Dir             string    // where states are kept; "" = a temporary folder, removed at the end
-	ExitAfterVerify bool      // end as soon as a file and the sites were read at every box
-	ServeOnLAN      bool      // the pages are open to the local network, for a phone
-	XDCAppPath      string    // an .xdc file that becomes a site; "" = a starter
+	Dir             string    // holds the state directories; if empty, a temporary directory is used and removed
+	ExitAfterVerify bool      // exit once a file and the sites were read at every box
+	ServeOnLAN      bool      // serve the web UI on the local network, for a phone
+	XDCAppPath      string    // an .xdc file to publish as a site; if empty, a site template is used
 }
 
-// The people of the demo.
+// The login name of the demo user, and the password of all demo accounts.
 const (
 	userLogin    = "robin"
 	demoPassword = "robin likes eggs"
@@ -55,15 +55,16 @@ type demoCircle struct {
 	sites []api.Site
 }
 
-// savedSettings is what stays the same when a demo is started again on its folder.
+// savedSettings holds the values that stay the same when a demo is restarted in the same directory.
 type savedSettings struct {
 	HTTPAddrs []string `json:"http"`
 	P2PPorts  []int    `json:"p2p"`
-	// AppPassword is a password of the person's for programs: over plain http, Windows takes no other.
+	// AppPassword is an app password of the demo user. Windows accepts no other password over plain
+	// HTTP.
 	AppPassword string `json:"device,omitempty"`
 }
 
-// Run runs the demo until ctx ends. No process and no temporary folder is left.
+// Run runs the demo until ctx is done. It leaves no process and no temporary directory behind.
 func Run(ctx context.Context, cfg Config) (err error) {
 	d := &demoCircle{Config: cfg}
 	if d.Dir == "" {
@@ -92,7 +93,8 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	return nil
 }
 
-// reportFailure shows how the log of every box ends. An error that comes from being stopped is none.
+// reportFailure prints the end of every box's log and returns err. It returns nil if the demo was
+// stopped, because the error is then only a result of stopping.
 func (d *demoCircle) reportFailure(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return nil
@@ -103,12 +105,13 @@ func (d *demoCircle) reportFailure(ctx context.Context, err error) error {
 	return err
 }
 
-// startBoxes starts the boxes, on the ports that they had before if the folder knows them.
+// startBoxes starts the boxes. It reuses their previous ports if the directory has a record of
+// them.
 func (d *demoCircle) startBoxes(ctx context.Context) (err error) {
 	if d.saved, err = d.loadOrCreateSettings(); err != nil {
 		return err
 	}
-	p, flags := d.saved, []string{"--promote-after=0"} // as long as people's boxes wait
+	p, flags := d.saved, []string{"--promote-after=0"} // use the default delay, as real boxes do
 	for i := range d.NumBoxes {
 		name := filepath.Join(d.Dir, "box-"+strconv.Itoa(i+1))
 		b, err := boxproc.Start(ctx, boxproc.Config{Program: d.Program, StateDir: name, LogFile: name + ".log", HTTPAddr: p.HTTPAddrs[i], P2PPort: p.P2PPorts[i], ServeOnLAN: d.ServeOnLAN, ExtraFlags: flags})
@@ -120,6 +123,8 @@ func (d *demoCircle) startBoxes(ctx context.Context) (err error) {
 	return nil
 }
 
+// loadOrCreateSettings loads the saved settings. If there are none, it picks free ports and saves
+// them.
 func (d *demoCircle) loadOrCreateSettings() (p savedSettings, err error) {
 	if err := os.MkdirAll(d.Dir, 0o700); err != nil {
 		return p, fmt.Errorf("demo: %w", err)
@@ -159,7 +164,8 @@ func (d *demoCircle) saveSettings(p savedSettings) error {
 	return atomicfile.Replace(d.settingsPath(), b)
 }
 
-// setUpCircle makes the circle, the account and the files, unless they are there.
+// setUpCircle creates the circle, the account and the sample files, unless the circle already
+// exists.
 func (d *demoCircle) setUpCircle(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
@@ -223,8 +229,8 @@ func keeperLogin(i int) string {
 	return [...]string{"anna", "bela", "cleo", "dora", "emil", "fay", "gus", "hana", "ivo"}[i]
 }
 
-// waitForReplication waits until every house in reach has what it should have. A circle of
-// one house, or two, is complete when those have everything.
+// waitForReplication waits until every reachable house has all the data that it should have. A
+// circle of one or two houses is complete when those houses have everything.
 func (d *demoCircle) waitForReplication(ctx context.Context) error {
 	var last status.Report
 	for {
@@ -244,7 +250,8 @@ func (d *demoCircle) waitForReplication(ctx context.Context) error {
 	}
 }
 
-// uploadSamples puts the sample files through WebDAV, as a file manager does, and shows some in an album.
+// uploadSamples uploads the sample files through WebDAV, as a file manager would, and shares some
+// of them in an album.
 func (d *demoCircle) uploadSamples(ctx context.Context) error {
 	uploads := samplePhotoRequests(time.Now())
 	for _, s := range slices.Concat(uploads, sampleFileRequests()) {
@@ -255,7 +262,7 @@ func (d *demoCircle) uploadSamples(ctx context.Context) error {
 	return d.shareAlbum(ctx, uploads)
 }
 
-// sendWebDAV sends a request of the person to a box.
+// sendWebDAV sends a WebDAV request to a box as the demo user.
 func (d *demoCircle) sendWebDAV(ctx context.Context, box int, method, path, body string, into io.Writer) error {
 	req, err := http.NewRequestWithContext(ctx, method, d.boxes[box].URL()+"/dav/"+userLogin+path, newBodyReader(body))
 	if err != nil {
@@ -277,7 +284,7 @@ func (d *demoCircle) sendWebDAV(ctx context.Context, box int, method, path, body
 	return err
 }
 
-// verifyAllBoxes reads a sample at every box.
+// verifyAllBoxes reads a sample file and the sites at every box.
 func (d *demoCircle) verifyAllBoxes(ctx context.Context) error {
 	want := sampleFileRequests()[0]
 	for i := range d.boxes {
@@ -296,7 +303,8 @@ func (d *demoCircle) verifyAllBoxes(ctx context.Context) error {
 	return nil
 }
 
-// boxURL is where people find a box: with LAN an address that a phone can reach.
+// boxURL returns the URL at which users open a box. With ServeOnLAN it uses an address that a phone
+// can reach.
 func (d *demoCircle) boxURL(box int) string {
 	_, port, err := net.SplitHostPort(d.boxes[box].HTTPAddr)
 	if addrs, addrErr := net.InterfaceAddrs(); d.ServeOnLAN && err == nil && addrErr == nil {
@@ -309,7 +317,7 @@ func (d *demoCircle) boxURL(box int) string {
 	return d.boxes[box].URL() + "/"
 }
 
-// printInstructions says where everything is and what to try.
+// printInstructions prints the addresses of the demo and things to try.
 func (d *demoCircle) printInstructions() {
 	w := d.Out
 	if code, err := qr.Encode(d.boxURL(0)); err == nil {

@@ -16,7 +16,7 @@ type bodyBuffer = bytes.Buffer
 
 func newBodyReader(s string) io.Reader { return strings.NewReader(s) }
 
-// davRequest is a request that makes one of the sample files.
+// davRequest is a WebDAV request that creates one of the sample files or folders.
 type davRequest struct{ method, path, body string }
 
 func sampleFileRequests() []davRequest {
@@ -30,7 +30,8 @@ func sampleFileRequests() []davRequest {
 	}
 }
 
-// samplePhotoRequests returns the requests that put the album into Photos/YEAR/MONTH, as a phone does.
+// samplePhotoRequests returns the requests that upload the sample photos to Photos/YEAR/MONTH, as a
+// phone would.
 func samplePhotoRequests(today time.Time) []davRequest {
 	album := poster.SampleAlbum(today)
 	files := make([]string, len(album))

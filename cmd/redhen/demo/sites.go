@@ -22,7 +22,8 @@ import (
 
 const choirSiteTitle = "Choir"
 
-// publishSites has the person publish a starter for everybody, and an app for the circle.
+// publishSites publishes two sites as the demo user: a public site made from a template, and an app
+// for the circle.
 func (d *demoCircle) publishSites(ctx context.Context) error {
 	var group errgroup.Group
 	group.Go(func() error {
@@ -56,7 +57,8 @@ func (d *demoCircle) publishApp(ctx context.Context) error {
 	return d.publishSite(ctx, i18n.Capitalize(strings.TrimSuffix(filepath.Base(d.XDCAppPath), filepath.Ext(d.XDCAppPath))), app)
 }
 
-// publishSite waits while the boxes are still agreeing on their level.
+// publishSite publishes files as a site. It retries while the boxes are still agreeing on their
+// format level.
 func (d *demoCircle) publishSite(ctx context.Context, title string, files fs.FS) error {
 	for {
 		_, err := d.boxes[0].PublishFolder(ctx, title, userLogin, files)
@@ -67,7 +69,8 @@ func (d *demoCircle) publishSite(ctx context.Context, title string, files fs.FS)
 	}
 }
 
-// choirSiteFiles is the starter for a club, with words in the place of its placeholders.
+// choirSiteFiles returns the site template for a club, with sample text instead of its
+// placeholders.
 func choirSiteFiles() (fs.FS, error) {
 	club, err := templates.RenderFiles("club", "Mill Lane Choir", nil)
 	if err != nil {
@@ -89,7 +92,7 @@ func choirSiteFiles() (fs.FS, error) {
 	})
 }
 
-// verifySites opens every site at a box, as the person.
+// verifySites opens every site at one box as the demo user.
 func (d *demoCircle) verifySites(ctx context.Context, box int) error {
 	robin, err := d.logIn(ctx, box, userLogin)
 	if err != nil {
@@ -107,7 +110,7 @@ func (d *demoCircle) verifySites(ctx context.Context, box int) error {
 	return nil
 }
 
-// printSiteURLs says where each site is at each house.
+// printSiteURLs prints the URL of each site at each house.
 func (d *demoCircle) printSiteURLs() {
 	for _, s := range d.sites {
 		fmt.Fprintf(d.Out, "\nThe site %s, for %s:\n", s.Title, map[bool]string{true: "everybody", false: "who is logged in"}[s.Audience == "everybody"])

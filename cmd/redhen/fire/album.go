@@ -14,24 +14,26 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// albumPhotoCount is how many photos the person shows to the three keepers. Each gives every one a heart and a comment.
+// albumPhotoCount is how many photos the test user shares with the three keepers. Each keeper likes
+// and comments on every one of them.
 const albumPhotoCount = 4
 
-// albumActivity is an album in which people speak while a house burns.
+// albumActivity simulates users who like and comment on the photos of a shared album while a house
+// is lost.
 type albumActivity struct {
-	albumSpace string // the name of its space
+	albumSpace string // name of the album's space
 	keepers    []keeperSession
 	group      errgroup.Group
 }
 
-// keeperSession is a keeper at the pages of their own box.
+// keeperSession is a keeper who is logged in to the web UI of their own box.
 type keeperSession struct {
 	login   string
 	box     *boxproc.Box
 	session *http.Cookie
 }
 
-// newAlbumActivity has the person make the album, and the keepers log in.
+// newAlbumActivity has the test user create the album, and logs the keepers in.
 func (s *scenario) newAlbumActivity(ctx context.Context, session *http.Cookie) (*albumActivity, error) {
 	a, b, c, _ := scenarioHouses()
 	t := &albumActivity{keepers: []keeperSession{{login: a.keeperLogin, box: s.boxA}, {login: b.keeperLogin, box: s.boxB}, {login: c.keeperLogin, box: s.boxC}}}
@@ -49,7 +51,8 @@ func (s *scenario) newAlbumActivity(ctx context.Context, session *http.Cookie) (
 	return t, group.Wait()
 }
 
-// createSharedAlbum ticks everybody, and returns the name of the album.
+// createSharedAlbum creates an album that is shared with all users, and returns the name of its
+// space.
 func createSharedAlbum(ctx context.Context, box *boxproc.Box, session *http.Cookie) (string, error) {
 	page, err := getPage(ctx, box, session, "/albums/show")
 	if err != nil {
@@ -69,8 +72,8 @@ func createSharedAlbum(ctx context.Context, box *boxproc.Box, session *http.Cook
 	return regexp.MustCompile(`album\.[0-9a-f]+`).FindString(resp.Header.Get("Location")), nil
 }
 
-// startPosting has all speak, and returns when the first keeper is in the middle of it. Whose box stops answering sends the
-// same form again at the house that is to stand.
+// startPosting has all keepers start to like and comment, and returns when the first keeper is
+// partway through. A keeper whose box stops responding resends the same form to the surviving box.
 func (t *albumActivity) startPosting(ctx context.Context, survivor *boxproc.Box) {
 	middle := make(chan struct{})
 	begun := time.Now().UnixMilli()
@@ -110,7 +113,8 @@ func (t *albumActivity) photoPagePath(photo int) string {
 
 func commentText(login string) string { return "What a day, says " + login }
 
-// verifyAlbumActivity looks at every box for what was said.
+// verifyAlbumActivity waits until the keepers have finished, and checks their likes and comments at
+// every box.
 func (s *scenario) verifyAlbumActivity(ctx context.Context) error {
 	start := time.Now()
 	if err := s.albumActivity.group.Wait(); err != nil {
@@ -126,7 +130,7 @@ func (s *scenario) verifyAlbumActivity(ctx context.Context) error {
 	return nil
 }
 
-// verifyAt returns nil when a box shows every heart and every comment, once.
+// verifyAt returns nil if a box shows every like and every comment exactly once.
 func (t *albumActivity) verifyAt(ctx context.Context, box *boxproc.Box) error {
 	for i := range albumPhotoCount {
 		page, err := getPage(ctx, box, t.keepers[1].session, t.photoPagePath(i))

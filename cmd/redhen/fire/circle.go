@@ -15,14 +15,15 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// Patience of the story, for slow machines.
+// Timing of the scenarios. The timeouts are generous enough for slow machines.
 const (
 	pairingTimeout = 3 * time.Minute
 	waitTimeout    = 10 * time.Minute
 	pollInterval   = 200 * time.Millisecond
 )
 
-// runCLI runs a command on a box; into gets what it shows, unless nil.
+// runCLI runs a redhen command on a box with the given standard input. If result is not nil, the
+// command's JSON output is decoded into it.
 func (s *scenario) runCLI(ctx context.Context, box *boxproc.Box, input string, result any, args ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
@@ -36,7 +37,8 @@ func (s *scenario) runCLI(ctx context.Context, box *boxproc.Box, input string, r
 	return nil
 }
 
-// pairBox brings the fresh box in, as two people at two keyboards do.
+// pairBox has a new box join the circle through the command line, as two people at two terminals
+// would.
 func (s *scenario) pairBox(ctx context.Context, inviter, joiner *boxproc.Box, names houseNames) error {
 	ctx, cancel := context.WithTimeout(ctx, pairingTimeout)
 	defer cancel()
@@ -46,7 +48,7 @@ func (s *scenario) pairBox(ctx context.Context, inviter, joiner *boxproc.Box, na
 	}
 	joined := make(chan error, 1)
 	var steps []byte
-	go func() { // ends with the command
+	go func() { // returns when the command exits
 		var err error
 		steps, err = boxproc.RunCommand(ctx, s.Program, joiner.StateDir, password+"\n",
 			"join", t.Text, "--house", names.houseName, "--box", names.boxName, "--keeper", names.keeperLogin)
@@ -63,7 +65,8 @@ func (s *scenario) pairBox(ctx context.Context, inviter, joiner *boxproc.Box, na
 	return checkVerificationWords(steps, words)
 }
 
-// approveJoin waits until the box asks, and lets it in.
+// approveJoin waits until the named box asks to join, and approves it. It returns the verification
+// words that the inviter showed.
 func (s *scenario) approveJoin(ctx context.Context, inviter *boxproc.Box, name string) ([]api.VerificationWord, error) {
 	for {
 		var inv api.InviteList
@@ -81,7 +84,8 @@ func (s *scenario) approveJoin(ctx context.Context, inviter *boxproc.Box, name s
 	}
 }
 
-// checkVerificationWords checks that the joining side showed the same words.
+// checkVerificationWords checks that the output of the join command contains the same verification
+// words as the inviter showed.
 func checkVerificationWords(steps []byte, words []api.VerificationWord) error {
 	for lines := json.NewDecoder(bytes.NewReader(steps)); ; {
 		var step api.JoinProgress
@@ -101,24 +105,25 @@ func checkVerificationWords(steps []byte, words []api.VerificationWord) error {
 	}
 }
 
-// waitUntilSafe waits until everything is complete in these houses, and each of them has its say:
-// from then on any may burn.
+// waitUntilSafe waits until the houses have complete copies of all spaces and each house has its
+// vote. From then on, any one house may be lost.
 func (s *scenario) waitUntilSafe(ctx context.Context, box *boxproc.Box, houses ...string) error {
 	return s.waitForStatus(ctx, box, func(r status.Report) bool { return r.IsFullyReplicated() && isFullyReplicated(r, houses) })
 }
 
-// waitForCopies waits until everything is complete in these houses, as far as writes
-// that are under way this moment let it.
+// waitForCopies waits until the houses have complete copies of all spaces, as far as the writes in
+// progress allow.
 func (s *scenario) waitForCopies(ctx context.Context, box *boxproc.Box, houses ...string) error {
 	return s.waitForStatus(ctx, box, func(r status.Report) bool { return isFullyReplicated(r, houses) })
 }
 
+// waitForStatus polls the status of a box until cond accepts it.
 func (s *scenario) waitForStatus(ctx context.Context, box *boxproc.Box, cond func(status.Report) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	var last status.Report
 	for {
-		var current status.Report // fresh: decoding leaves what the JSON omits as it was
+		var current status.Report // a new value, because decoding keeps fields that the JSON omits
 		err := s.runCLI(ctx, box, "", &current, "status")
 		if err == nil && cond(current) {
 			return nil
@@ -132,8 +137,8 @@ func (s *scenario) waitForStatus(ctx context.Context, box *boxproc.Box, cond fun
 	}
 }
 
-// isFullyReplicated reports whether the circle is these houses, each has every space, and
-// no write is kept in one house only.
+// isFullyReplicated reports whether the circle consists of exactly these houses, each of them has
+// every space, and no write is stored in only one house.
 func isFullyReplicated(r status.Report, houses []string) bool {
 	for _, sp := range r.Spaces {
 		if sp.UnreplicatedWrites > 0 {
@@ -148,7 +153,7 @@ func isFullyReplicated(r status.Report, houses []string) bool {
 	return len(r.Houses) == len(houses) && len(r.Spaces) > len(houses)
 }
 
-// pause waits, or returns why ctx ended.
+// pause waits for the duration d. It returns the context's error if ctx is done first.
 func pause(ctx context.Context, d time.Duration) error {
 	select {
 	case <-time.After(d):

@@ -14,13 +14,13 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// davClient is a small WebDAV client of the person, at one box.
+// davClient is a minimal WebDAV client for the test user's files at one box.
 type davClient struct {
-	baseURL    string // without a slash at the end
+	baseURL    string // without a trailing slash
 	httpClient *http.Client
 }
 
-// requestTimeout is how long one answer may take, the bytes of the large file included.
+// requestTimeout is how long one request may take, including the transfer of the large file.
 const requestTimeout = 5 * time.Minute
 
 func newDAVClient(box *boxproc.Box) *davClient {
@@ -39,13 +39,13 @@ func (d *davClient) do(ctx context.Context, method, path string, body io.Reader)
 	}
 	if resp.StatusCode >= 300 {
 		defer resp.Body.Close()
-		message, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<10)) // an empty answer says enough, too
+		message, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<10)) // on error, the status alone is enough
 		return nil, fmt.Errorf("%s %s: %s: %s", method, req.URL, resp.Status, strings.TrimSpace(string(message)))
 	}
 	return resp, nil
 }
 
-// put writes a file and returns in how many houses the box says that it is kept.
+// put writes a file and returns the number of houses in which the box reports it to be durable.
 func (d *davClient) put(ctx context.Context, path string, body io.Reader) (copies int, err error) {
 	resp, err := d.do(ctx, http.MethodPut, path, body)
 	if err != nil {

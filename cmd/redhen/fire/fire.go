@@ -1,8 +1,10 @@
-// Package fire is the scripted fire: three boxes in three houses, paired by the
-// command line; while a program writes to one of them, that box is killed and its
-// disk wiped; people go on at the others, with hearts, comments and a shopping list too; a fresh box takes the dead one's place
-// under load. Everything is done by real processes of this program. It prints
-// figures and fails on any loss.
+// Package fire runs scripted house fire scenarios with real redhen processes. It prints
+// measurements and fails if any data is lost.
+//
+// In the main scenario, three boxes in three houses are paired through the command line. While a
+// client writes to one of them, that box is killed and its disk is wiped. Users continue at the
+// other boxes, where they also like and comment on photos and add to a shopping list. A new box
+// then replaces the lost one under load.
 package fire
 
 import (
@@ -21,57 +23,57 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// Config says what burns.
+// Config configures a scenario.
 type Config struct {
-	Program        string    // the path of redhen
-	Out            io.Writer // gets the figures, one a line: name value unit
-	Seed           uint64    // draws the files and the moment of the fire
-	SmallFileCount int       // small files; at least 20
-	LargeFileSize  int64     // bytes of the one large file
-	KeepOnFailure  bool      // leave the folder with states and logs in place when it fails
+	Program        string    // path of the redhen binary
+	Out            io.Writer // receives the measurements, one "name value unit" per line
+	Seed           uint64    // random seed for the files and the moment of the fire
+	SmallFileCount int       // number of small files; at least 20
+	LargeFileSize  int64     // size of the one large file, in bytes
+	KeepOnFailure  bool      // keep the directory with state and logs after a failure
 }
 
-// houseNames is one house of the story.
+// houseNames holds the names of one house in a scenario, of its box and of its keeper.
 type houseNames struct{ boxName, houseName, keeperLogin string }
 
 const password = "a good enough password"
 
-// scenario is one fire.
+// scenario holds the state of one scenario run.
 type scenario struct {
 	Config
 	dir            string
 	rng            *rand.Rand
 	source         *uploadSource
 	ledger         *writeLedger
-	isolatedLedger *writeLedger // of writes at the one house that is left
+	isolatedLedger *writeLedger // writes made at a house while it was on its own
 	albumActivity  *albumActivity
 	shoppingList   *shoppingList
 	startTime      time.Time
 
-	boxA, boxB, boxC, boxD *boxproc.Box // boxA burns, d takes its place; nil = not there
+	boxA, boxB, boxC, boxD *boxproc.Box // boxA is lost and d replaces it; nil if the box does not exist
 }
 
-// testUser is an account without a box: the one whose files these are.
+// testUser is the login of the user who owns the test files. This user is not the keeper of a box.
 const testUser = "mia"
 
 func scenarioHouses() (a, b, c, d houseNames) {
 	return houseNames{"hen", "Mill Lane", "anna"}, houseNames{"finch", "Oak Street", "bela"},
-		houseNames{"wren", "Elm Road", "cleo"}, houseNames{"phoenix", "Ash Hill", "anna"} // the keeper of the one that burns
+		houseNames{"wren", "Elm Road", "cleo"}, houseNames{"phoenix", "Ash Hill", "anna"} // same keeper as the box that is lost
 }
 
-// RunThreeHouses lets one of three houses burn.
+// RunThreeHouses runs the scenario in which one of three houses is lost and a new box replaces it.
 func RunThreeHouses(ctx context.Context, cfg Config) error {
 	return runScenario(ctx, cfg, scenarioPhase{"three houses settle", (*scenario).setUpThreeHouses}, scenarioPhase{"one of them burns", (*scenario).destroyOneOfThree},
 		scenarioPhase{"a fresh box takes its place", (*scenario).replaceLostBox})
 }
 
-// scenarioPhase is a part of a story, and what stands above it when it fails.
+// scenarioPhase is one phase of a scenario. Its title appears in the error if the phase fails.
 type scenarioPhase struct {
 	title string
 	run   func(*scenario, context.Context) error
 }
 
-// runScenario goes through the chapters of a story.
+// runScenario runs the phases of a scenario in order, in a temporary directory.
 func runScenario(ctx context.Context, cfg Config, phases ...scenarioPhase) (err error) {
 	dir, err := os.MkdirTemp("", "redhen-fire-")
 	if err != nil {
@@ -104,14 +106,15 @@ func runScenario(ctx context.Context, cfg Config, phases ...scenarioPhase) (err 
 	return nil
 }
 
-// stopBoxes ends all children.
+// stopBoxes stops all box processes.
 func (s *scenario) stopBoxes() {
 	boxproc.StopAll(s.boxA, s.boxB, s.boxC, s.boxD)
 }
 
-// printLogTails shows how the log of every box ends, of those that burnt as well.
+// printLogTails prints the end of every box's log, including the logs of the boxes that were
+// killed.
 func (s *scenario) printLogTails() {
-	logs, _ := filepath.Glob(filepath.Join(s.dir, "*.log")) // the pattern is a good one
+	logs, _ := filepath.Glob(filepath.Join(s.dir, "*.log")) // the pattern is valid
 	for _, log := range logs {
 		fmt.Fprintf(s.Out, "%s ends:\n%s\n", filepath.Base(log), boxproc.LogTail(log, 12))
 	}
@@ -127,7 +130,8 @@ func (s *scenario) printSeconds(name string, d time.Duration) {
 	s.printMetric(name, fmt.Sprintf("%.2f", d.Seconds()), "s")
 }
 
-// setUpThreeHouses founds the circle and has two friends join.
+// setUpThreeHouses creates the circle, has two more boxes join it, and adds the test user and the
+// shopping list.
 func (s *scenario) setUpThreeHouses(ctx context.Context) (err error) {
 	for _, one := range []struct {
 		box  **boxproc.Box
@@ -160,7 +164,8 @@ func (s *scenario) setUpThreeHouses(ctx context.Context) (err error) {
 	return nil
 }
 
-// destroyOneOfThree writes at a until the moment of the fire, and looks at what is left.
+// destroyOneOfThree uploads to box a until a random moment, then kills and wipes that box. It
+// checks what the surviving boxes have.
 func (s *scenario) destroyOneOfThree(ctx context.Context) error {
 	moment := 0.05 + 0.9*s.rng.Float64()
 	s.printMetric("fire_moment", fmt.Sprintf("%.2f", moment), "of the upload")
@@ -219,13 +224,13 @@ func (s *scenario) destroyOneOfThree(ctx context.Context) error {
 	return reads.report(s, "fire_reads_during_the_fire")
 }
 
-// measureFailover is what people do right after the fire: log in elsewhere, go on with the
-// session that the burnt box gave them, and write.
+// measureFailover measures what users do right after the fire. They log in at another box, continue
+// with the session from the lost box, and write.
 func (s *scenario) measureFailover(ctx context.Context, fireTime time.Time, session *http.Cookie) error {
 	var login, page, grid time.Duration
 	var group errgroup.Group
 	group.Go(func() error {
-		cookie, err := logIn(ctx, s.boxC) // nobody has logged in there before
+		cookie, err := logIn(ctx, s.boxC) // nobody has logged in at this box before
 		login = time.Since(fireTime)
 		return errors.Join(err, checkFilesPage(ctx, s.boxC, cookie))
 	})
@@ -251,11 +256,12 @@ func (s *scenario) measureFailover(ctx context.Context, fireTime time.Time, sess
 	return nil
 }
 
-// replaceLostBox has a fresh box take the burnt one's place while everything is in use.
+// replaceLostBox has a new box replace the lost one while users read and write, and then verifies
+// all data.
 func (s *scenario) replaceLostBox(ctx context.Context) (err error) {
 	began := time.Now()
 	_, houseB, houseC, houseD := scenarioHouses()
-	up, err := s.startUpload(ctx, s.boxB) // the rest of the files
+	up, err := s.startUpload(ctx, s.boxB) // uploads the remaining files
 	if err != nil {
 		return err
 	}
@@ -293,7 +299,7 @@ func (s *scenario) replaceLostBox(ctx context.Context) (err error) {
 	s.printSeconds("fire_safe_again_after", time.Since(start))
 	start = time.Now()
 	for _, p := range s.source.paths {
-		s.ledger.requireFile(p, s.source.hashes[p]) // every file is there by now, whatever was answered
+		s.ledger.requireFile(p, s.source.hashes[p]) // every file must exist by now, whatever the responses said
 	}
 	for _, box := range []*boxproc.Box{s.boxB, s.boxC, s.boxD} {
 		if err := s.verifyFiles(ctx, box, s.ledger.durableFiles()); err != nil {
@@ -304,7 +310,7 @@ func (s *scenario) replaceLostBox(ctx context.Context) (err error) {
 	return errors.Join(s.verifyAlbumActivity(ctx), s.shoppingList.verifyItems(ctx, s, s.boxC, s.boxB, s.boxD))
 }
 
-// confirmReplacement has two keepers say what happened.
+// confirmReplacement has two keepers confirm that box d replaces box a.
 func (s *scenario) confirmReplacement(ctx context.Context) error {
 	a, b, c, d := scenarioHouses()
 	if err := s.runCLI(ctx, s.boxB, password, nil, "replace", a.boxName, d.boxName, "--confirm", a.houseName, "--keeper", b.keeperLogin); err != nil {

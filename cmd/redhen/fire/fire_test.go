@@ -106,7 +106,7 @@ func TestIsFullyReplicated_RequiresExactHouses(t *testing.T) {
 	}
 }
 
-// The proxy notes what a write was answered, and nothing else.
+// The proxy records the responses to successful writes, and nothing else.
 func TestRecordingProxy_RecordsAckedWrites(t *testing.T) {
 	box := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		io.Copy(io.Discard, r.Body)
@@ -157,7 +157,7 @@ func TestRecordingProxy_RecordsAckedWrites(t *testing.T) {
 	}
 }
 
-// A story that fails says in which chapter, and how the log of every box ends.
+// A failed scenario reports the phase that failed and prints the end of every box's log.
 func TestRunScenario_ReportsFailedPhase(t *testing.T) {
 	var out strings.Builder
 	sleep := scenarioPhase{"a cat sleeps", func(s *scenario, _ context.Context) error {
@@ -173,7 +173,7 @@ func TestRunScenario_ReportsFailedPhase(t *testing.T) {
 	}
 }
 
-// One retry is allowed; a second failure is one.
+// A step may be retried once. A second failure is an error.
 func TestWorkload_AllowsOneRetry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fail := errors.New("no")
@@ -194,7 +194,7 @@ func TestWorkload_AllowsOneRetry(t *testing.T) {
 	})
 }
 
-// What reads otherwise than it was written is a loss, and is named.
+// A file that is missing or differs from what was written is reported as lost.
 func TestVerifyFiles_DetectsLoss(t *testing.T) {
 	box := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasSuffix(r.URL.Path, "/missing") {

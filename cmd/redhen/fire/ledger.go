@@ -2,22 +2,22 @@ package fire
 
 import "sync"
 
-// writeLedger remembers what every write was answered.
+// writeLedger records the response to every write.
 type writeLedger struct {
-	mu           sync.Mutex // guards what follows
+	mu           sync.Mutex // guards the fields below
 	entries      map[string]ledgerEntry
-	durablePaths []string // paths that must be there
+	durablePaths []string // files that must survive the fire
 }
 
 type ledgerEntry struct {
 	hash   fileHash
-	copies int // houses, as the box said
+	copies int // number of houses, as reported by the box
 }
 
 func newWriteLedger() *writeLedger { return &writeLedger{entries: map[string]ledgerEntry{}} }
 
-// recordAck notes that a write of a file was answered. A file is written once, or
-// again with the same bytes: the best answer counts.
+// recordAck records that the write of a file was acknowledged with the given number of copies. A
+// file is written once, or again with the same content. The highest number of copies counts.
 func (l *writeLedger) recordAck(path string, hash fileHash, copies int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -28,10 +28,11 @@ func (l *writeLedger) recordAck(path string, hash fileHash, copies int) {
 	l.entries[path] = ledgerEntry{hash, max(copies, before.copies)}
 }
 
-// requireFile has a file be verified, whatever was answered.
+// requireFile marks a file as one that must exist, regardless of the responses to its writes.
 func (l *writeLedger) requireFile(path string, hash fileHash) { l.recordAck(path, hash, 2) }
 
-// durableFiles returns the files that must be there: those answered as kept in two houses or more.
+// durableFiles returns the files that must exist. These are the files that were acknowledged as
+// durable in at least two houses.
 func (l *writeLedger) durableFiles() map[string]fileHash {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -53,7 +54,8 @@ func (l *writeLedger) allFiles() map[string]fileHash {
 	return m
 }
 
-// pickDurableFile returns one of the files that must be there, false while there are none.
+// pickDurableFile returns one of the files that must exist, chosen with randN. It returns false if
+// there are none yet.
 func (l *writeLedger) pickDurableFile(randN func(n int) int) (path string, hash fileHash, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -64,6 +66,7 @@ func (l *writeLedger) pickDurableFile(randN func(n int) int) (path string, hash 
 	return path, l.entries[path].hash, true
 }
 
+// counts returns how many files are durable in at least two houses, and how many in only one.
 func (l *writeLedger) counts() (durable, singleCopy int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -15,23 +15,24 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// workload is a client that goes on until it is stopped.
+// workload repeats an operation in the background until it is stopped, and collects statistics.
 type workload struct {
 	cancel context.CancelFunc
 	done   chan struct{}
 
-	mu         sync.Mutex // guards what follows
+	mu         sync.Mutex // guards the fields below
 	opCount    int
 	retryCount int
 	maxLatency time.Duration
-	firstErr   error // the first that one retry did not help against
+	firstErr   error // the first error that persisted after one retry
 }
 
-// startWorkload runs step again and again; each may fail once and is tried again.
+// startWorkload runs step repeatedly, with a pause of interval before each run. A step that fails
+// is retried once.
 func startWorkload(ctx context.Context, interval time.Duration, step func(ctx context.Context, i int) error) *workload {
 	ctx, cancel := context.WithCancel(ctx)
 	l := &workload{cancel: cancel, done: make(chan struct{})}
-	go func() { // ends with ctx
+	go func() { // returns when ctx is done
 		defer close(l.done)
 		for i := 0; pause(ctx, interval) == nil; i++ {
 			l.runStep(ctx, i, step)
@@ -48,7 +49,7 @@ func (l *workload) runStep(ctx context.Context, i int, step func(context.Context
 		err = step(ctx, i)
 	}
 	if ctx.Err() != nil {
-		return // broken off by us
+		return // interrupted by stop
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -62,13 +63,14 @@ func (l *workload) runStep(ctx context.Context, i int, step func(context.Context
 	}
 }
 
-// stop ends the load. It may be called twice.
+// stop stops the workload and waits for it. It may be called more than once.
 func (l *workload) stop() {
 	l.cancel()
 	<-l.done
 }
 
-// report prints the figures under a name, and returns the error.
+// stopAndPrintStats stops the workload, prints its statistics under the given name, and returns its
+// first error.
 func (l *workload) stopAndPrintStats(s *scenario, name, unit string) error {
 	l.stop()
 	s.printCount(name, l.opCount, unit)
@@ -77,7 +79,7 @@ func (l *workload) stopAndPrintStats(s *scenario, name, unit string) error {
 	return l.firstErr
 }
 
-// readWorkload reads files that must be there.
+// readWorkload is a workload that reads files which must exist.
 type readWorkload struct{ *workload }
 
 func startReadWorkload(ctx context.Context, box *boxproc.Box, ledger *writeLedger, seed uint64) readWorkload {
@@ -98,7 +100,7 @@ func (r readWorkload) report(s *scenario, name string) error {
 	return nil
 }
 
-// writeWorkload writes small files.
+// writeWorkload is a workload that writes small files.
 type writeWorkload struct{ *workload }
 
 func startWriteWorkload(ctx context.Context, box *boxproc.Box, ledger *writeLedger) writeWorkload {
@@ -115,7 +117,8 @@ func (w writeWorkload) report(s *scenario) error {
 	return nil
 }
 
-// writeSmallFile writes a small file and notes the answer; kept gets it, unless nil.
+// writeSmallFile writes a small file and records the response in the ledger. If copies is not nil,
+// it receives the reported number of copies.
 func writeSmallFile(ctx context.Context, client *davClient, ledger *writeLedger, path string, copies *int) error {
 	body := "this is " + path
 	n, err := client.put(ctx, path, strings.NewReader(body))
@@ -129,7 +132,8 @@ func writeSmallFile(ctx context.Context, client *davClient, ledger *writeLedger,
 	return nil
 }
 
-// timeFirstWrites writes until a write is answered, and until one is kept in two houses.
+// timeFirstWrites writes files until one is durable in two houses. It returns the times from since
+// to the first acknowledged write and to the first durable one.
 func timeFirstWrites(ctx context.Context, client *davClient, ledger *writeLedger, since time.Time) (acked, durable time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
@@ -160,7 +164,8 @@ func verifyFile(ctx context.Context, client *davClient, path string, want fileHa
 	return nil
 }
 
-// verifyFiles reads all files at a box; each may be tried twice.
+// verifyFiles reads all the given files at a box and checks their hashes. Each read is retried
+// once.
 func (s *scenario) verifyFiles(ctx context.Context, box *boxproc.Box, files map[string]fileHash) error {
 	client := newDAVClient(box)
 	var mu sync.Mutex
@@ -181,7 +186,7 @@ func (s *scenario) verifyFiles(ctx context.Context, box *boxproc.Box, files map[
 			return nil
 		})
 	}
-	group.Wait() // its functions return nothing
+	group.Wait() // the goroutines always return nil
 	if len(lost) > 0 {
 		return fmt.Errorf("LOST %d of %d files at %s: %w", len(lost), len(files), client.baseURL, errors.Join(lost[:min(len(lost), 5)]...))
 	}

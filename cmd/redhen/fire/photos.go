@@ -14,12 +14,12 @@ import (
 	"redhen/cmd/redhen/demo/poster"
 )
 
-// photoCount is how many the person has put into the house that burns.
+// photoCount is how many photos the test user uploads to the house that will be lost.
 const photoCount = 12
 
 func photoName(i int) string { return fmt.Sprintf("holiday-%d.jpg", i) }
 
-// uploadPhotos puts them at a box.
+// uploadPhotos uploads the test photos to a box.
 func uploadPhotos(ctx context.Context, box *boxproc.Box) error {
 	for i := range photoCount {
 		p := poster.Picture{Scene: poster.Scene(i), Seed: uint64(i), Width: 480, Height: 360, TakenAt: time.Date(2024, 7, 1+i, 12, 0, 0, 0, time.UTC)}
@@ -30,7 +30,8 @@ func uploadPhotos(ctx context.Context, box *boxproc.Box) error {
 	return nil
 }
 
-// checkPhotoGrid opens the grid at a box, and the picture of each of those photos in it.
+// checkPhotoGrid opens the photo grid at a box and checks that it has a valid thumbnail for each
+// test photo.
 func checkPhotoGrid(ctx context.Context, box *boxproc.Box, cookie *http.Cookie) error {
 	grid, err := getPage(ctx, box, cookie, "/photos?q=holiday")
 	if err != nil {

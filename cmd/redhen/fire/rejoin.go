@@ -16,18 +16,20 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// partitionedWriteCount is how many files each of two houses writes without the other.
+// partitionedWriteCount is how many files each of two houses writes while it is partitioned from
+// the other.
 const partitionedWriteCount = 20
 
-// RunRejoin is the story of two houses that write without each other, one of which is
-// taken for lost and comes back: nothing that either wrote is lost.
+// RunRejoin runs the scenario in which two partitioned houses both write, and one of them is
+// declared lost and later rejoins. It checks that no write of either house is lost.
 func RunRejoin(ctx context.Context, cfg Config) error {
 	return runScenario(ctx, cfg, scenarioPhase{"two houses settle", (*scenario).setUpTwoHouses}, scenarioPhase{"each writes alone", (*scenario).writeWhilePartitioned},
 		scenarioPhase{"one takes over", (*scenario).takeOver}, scenarioPhase{"the other comes home", (*scenario).rejoinLostBox})
 }
 
-// writeWhilePartitioned has both houses write side by side while no line joins them: files of their
-// own, and some under the same names. Then one of them burns, as far as the other can know.
+// writeWhilePartitioned has both houses write concurrently while they are partitioned. Each writes
+// files of its own and files with the same names as the other. It then kills box a, so that the
+// other house must assume that a is lost.
 func (s *scenario) writeWhilePartitioned(ctx context.Context) error {
 	if err := writeSmallFile(ctx, newDAVClient(s.boxA), s.ledger, "before.txt", nil); err != nil {
 		return err
@@ -53,8 +55,9 @@ func (s *scenario) writeWhilePartitioned(ctx context.Context) error {
 	return nil
 }
 
-// partitionHouses ends all links between the two houses, by a fire drill that one orders at the other:
-// for a minute, whatever mend does, which lets the drill go.
+// partitionHouses cuts all connections between the two houses with a fire drill that one house
+// orders at the other. The returned function cancels the drill request, but the partition lasts for
+// a minute regardless.
 func (s *scenario) partitionHouses(ctx context.Context) (cancelDrill func(), err error) {
 	houseA, houseB, _, _ := scenarioHouses()
 	ctx, cancelDrill = context.WithCancel(ctx)
@@ -76,6 +79,8 @@ func (s *scenario) partitionHouses(ctx context.Context) (cancelDrill func(), err
 	}
 }
 
+// writeOwnAndConflictingFiles writes files that only this box writes, and files whose names the
+// other box uses too.
 func (s *scenario) writeOwnAndConflictingFiles(ctx context.Context, box *boxproc.Box, boxName string) error {
 	client := newDAVClient(box)
 	for i := range partitionedWriteCount {
@@ -94,7 +99,8 @@ func conflictingContent(boxName string, i int) string {
 	return fmt.Sprintf("%s wrote this, the %dth", boxName, i)
 }
 
-// rejoinLostBox starts the lost box again; it asks to come home and is let in.
+// rejoinLostBox restarts the lost box, waits until it asks to rejoin, and approves the request. It
+// then verifies all files at both boxes.
 func (s *scenario) rejoinLostBox(ctx context.Context) (err error) {
 	houseA, houseB, _, _ := scenarioHouses()
 	start := time.Now()
@@ -123,7 +129,7 @@ func (s *scenario) rejoinLostBox(ctx context.Context) (err error) {
 	return s.verifyConflictCopies(ctx)
 }
 
-// waitForRejoinRequest waits until the box asks to be let in.
+// waitForRejoinRequest waits until the named box asks to rejoin.
 func (s *scenario) waitForRejoinRequest(ctx context.Context, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
@@ -139,8 +145,8 @@ func (s *scenario) waitForRejoinRequest(ctx context.Context, name string) error 
 	}
 }
 
-// verifyConflictCopies looks for what both houses wrote under the same names: one bears the
-// name, the other stands beside it.
+// verifyConflictCopies checks the files that both houses wrote under the same name. One version
+// must have that name, and the other must exist as a conflict copy.
 func (s *scenario) verifyConflictCopies(ctx context.Context) error {
 	houseA, houseB, _, _ := scenarioHouses()
 	client := newDAVClient(s.boxA)
@@ -169,7 +175,8 @@ func (s *scenario) verifyConflictCopies(ctx context.Context) error {
 	return nil
 }
 
-// conflictCopyName is what a file is called that stands beside its rival, written on a day.
+// conflictCopyName returns the name of the conflict copy of file i that was written at a house on
+// the given day.
 func conflictCopyName(i int, house string, day time.Time) string {
 	return fmt.Sprintf("both %03d (kept at %s, %s).txt", i, house, day.UTC().Format("2 Jan"))
 }

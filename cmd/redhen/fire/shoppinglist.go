@@ -27,35 +27,37 @@ const (
 	addItemInterval = 150 * time.Millisecond
 )
 
-// shoppingList is a shopping list to which the keepers add, each at their own house, while that of its maker burns.
+// shoppingList is a shared shopping list, published as a webxdc site. Each keeper adds items at
+// their own house while the house at which the list was created is lost.
 type shoppingList struct {
 	clients             []*listClient
 	survivor            *boxproc.Box
 	fireStarted         chan struct{} // closed just before the fire
 	group               errgroup.Group
 	stopClients         context.CancelFunc
-	lastDurableAddNanos atomic.Int64 // when an entry was begun that two houses keep, in Unix nanoseconds
+	lastDurableAddNanos atomic.Int64 // start of the last add that is durable in two houses, in Unix nanoseconds
 }
 
-// listClient does what webxdc.js does in a browser.
+// listClient is one user of the shopping list. It does what webxdc.js does in a browser.
 type listClient struct {
 	keeperSession
-	sitePath, webxdcAddr string // of their pages, with a ticket; and their own at the site
+	sitePath, webxdcAddr string // the site's path with the user's access ticket; the user's webxdc address
 	turnToken            chan struct{}
 	cursor               string
-	seenItems            map[string]bool // by that mark
+	seenItems            map[string]bool // the items received up to cursor
 	addedItems           []addedItem
 }
 
-// addedItem is an entry that was answered.
+// addedItem is a list item whose write was acknowledged.
 type addedItem struct {
 	text                           string
 	box                            *boxproc.Box
 	copies                         int
-	requestedAt, loadedAt, ackedAt time.Time // when the page was asked for, when it was there, and when the entry was answered
+	requestedAt, loadedAt, ackedAt time.Time // when the page was requested, when it had loaded, and when the write was acknowledged
 }
 
-// publishShoppingList publishes the starter at the box that will burn, which then leads its space.
+// publishShoppingList publishes the shopping list template at the box that will be lost. That box
+// thereby becomes the leader of the site's space.
 func (s *scenario) publishShoppingList(ctx context.Context) error {
 	files, err := templates.RenderFiles("shopping", listTitle, nil)
 	if err != nil {
@@ -68,8 +70,9 @@ func (s *scenario) publishShoppingList(ctx context.Context) error {
 	return s.runCLI(ctx, s.boxA, password, nil, "site", listSiteName, "--from", dir, "--as", testUser)
 }
 
-// startShoppingList has the keepers add to the list until its report. Until the fire they take turns: the lead of a
-// space follows a box that writes by itself.
+// startShoppingList has the keepers add items to the list until stopAndReport is called. They take
+// turns until the fire, because the leadership of a space moves to a box that is the only one
+// writing.
 func startShoppingList(ctx context.Context, keepers []keeperSession, survivor *boxproc.Box) (*shoppingList, error) {
 	sh := &shoppingList{survivor: survivor, fireStarted: make(chan struct{})}
 	for _, k := range keepers {
@@ -101,7 +104,8 @@ func startShoppingList(ctx context.Context, keepers []keeperSession, survivor *b
 	return sh, nil
 }
 
-// addNextItem has a shopper add one more thing. The first, whose box burns, sends the same again at the house that is to stand.
+// addNextItem has a client add one more item. When the box of the first client is lost, that client
+// resends the item to the surviving box.
 func (sh *shoppingList) addNextItem(ctx context.Context, v *listClient) error {
 	n := len(v.addedItems)
 	item := fmt.Sprintf("%d eggs for %s", n, v.login)
@@ -116,7 +120,8 @@ func (sh *shoppingList) addNextItem(ctx context.Context, v *listClient) error {
 	return err
 }
 
-// fetchAccessTicket gets the ticket, which holds at every house.
+// fetchAccessTicket obtains the site's access ticket, which is valid at every house, and the user's
+// webxdc address.
 func (v *listClient) fetchAccessTicket(ctx context.Context) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, v.box.URL()+access.SitePath(listSiteName), nil)
 	if err != nil {
@@ -138,10 +143,10 @@ func (v *listClient) fetchAccessTicket(ctx context.Context) error {
 	return nil
 }
 
-// errNoResponse says that a box did not answer at all.
+// errNoResponse means that a box did not respond at all.
 var errNoResponse = errors.New("no answer")
 
-// request gets something of the site, or posts a body.
+// request sends a GET request for a path of the site, or a POST request if body is not nil.
 func (v *listClient) request(ctx context.Context, path string, body []byte) ([]byte, error) {
 	method := map[bool]string{true: http.MethodGet, false: http.MethodPost}[body == nil]
 	req, err := http.NewRequestWithContext(ctx, method, v.box.URL()+v.sitePath+path, bytes.NewReader(body))
@@ -163,7 +168,7 @@ func (v *listClient) request(ctx context.Context, path string, body []byte) ([]b
 	return b, nil
 }
 
-// addItem opens the page, hears what is new, and puts a thing on the list.
+// addItem opens the page, fetches new updates, and adds an item to the list.
 func (v *listClient) addItem(ctx context.Context, item string) error {
 	a := addedItem{text: item, box: v.box, requestedAt: time.Now()}
 	if page, err := v.request(ctx, "", nil); err != nil || !bytes.Contains(page, []byte(listTitle)) {
@@ -184,7 +189,8 @@ func (v *listClient) addItem(ctx context.Context, item string) error {
 	return err
 }
 
-// fetchUpdates returns how often each thing comes behind the mark, which moves on.
+// fetchUpdates fetches the updates after the cursor and advances the cursor. It returns how often
+// each item occurred in them.
 func (v *listClient) fetchUpdates(ctx context.Context) (map[string]int, error) {
 	items := map[string]int{}
 	for more := true; more; {
@@ -217,8 +223,9 @@ func (v *listClient) fetchUpdates(ctx context.Context) (map[string]int, error) {
 	return items, nil
 }
 
-// stopAndReport ends the shopping as soon as two houses keep an entry again, and prints how soon after the fire the list
-// worked at the others. It fails if any page or entry did.
+// stopAndReport stops the clients as soon as a new item is durable in two houses again. It prints
+// how soon after the fire the list worked at the surviving houses. It returns an error if any page
+// load or write failed.
 func (sh *shoppingList) stopAndReport(ctx context.Context, s *scenario, fireTime time.Time) error {
 	for sh.lastDurableAddNanos.Load() < fireTime.UnixNano() && time.Since(fireTime) < time.Minute && pause(ctx, addItemInterval) == nil {
 	}
@@ -252,8 +259,9 @@ func (sh *shoppingList) stopAndReport(ctx context.Context, s *scenario, fireTime
 	return nil
 }
 
-// verifyItems has each shopper go on with their mark at a box, and a new one read all there: what was answered is there once.
-// What the burnt house alone had was said to be on its way.
+// verifyItems checks that every acknowledged item is on the list exactly once. At each of the
+// boxes, one client continues from its cursor and a new client reads the whole list. An item that
+// only the lost house had may be missing, because its response said that it was not yet replicated.
 func (sh *shoppingList) verifyItems(ctx context.Context, s *scenario, boxes ...*boxproc.Box) error {
 	itemCount := 0
 	for i, box := range boxes {

@@ -9,18 +9,18 @@ import (
 	"path/filepath"
 )
 
-// fileHash is the hash by which a file is known.
+// fileHash is the SHA-256 hash of a file's content.
 type fileHash = [sha256.Size]byte
 
-// uploadSource is a folder of files to upload.
+// uploadSource is a directory of generated files to upload.
 type uploadSource struct {
 	dir        string
-	paths      []string // below dir, with slashes
+	paths      []string // relative to dir, with forward slashes
 	hashes     map[string]fileHash
 	totalBytes int64
 }
 
-// generateSource draws small files in some folders, and one large one.
+// generateSource generates random small files in several folders, and one large file.
 func generateSource(dir string, cfg Config, rng *rand.Rand) (*uploadSource, error) {
 	src := &uploadSource{dir: dir, hashes: map[string]fileHash{}}
 	var seed [32]byte

@@ -11,16 +11,17 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// RunSplitBrain is the story of two houses that give each other up: each goes on alone, until
-// they meet and a person picks the one that goes on for both. Nothing that either wrote
-// is lost.
+// RunSplitBrain runs the scenario in which two houses declare each other lost. Each continues alone
+// until they reconnect and a keeper chooses the side that continues for both. It checks that no
+// write of either house is lost.
 func RunSplitBrain(ctx context.Context, cfg Config) error {
 	return runScenario(ctx, cfg, scenarioPhase{"two houses settle", (*scenario).setUpTwoHouses}, scenarioPhase{"each writes alone", (*scenario).writeWhilePartitioned},
 		scenarioPhase{"one takes over", (*scenario).takeOver}, scenarioPhase{"the other takes over, too", (*scenario).takeOverAtOtherHouse},
 		scenarioPhase{"one side is picked", (*scenario).resolveSplitBrain})
 }
 
-// takeOverAtOtherHouse has the other house do the same.
+// takeOverAtOtherHouse stops box b, has box a take over as well and write a file, and then restarts
+// b.
 func (s *scenario) takeOverAtOtherHouse(ctx context.Context) (err error) {
 	houseA, houseB, _, _ := scenarioHouses()
 	s.boxB.Kill()
@@ -37,7 +38,8 @@ func (s *scenario) takeOverAtOtherHouse(ctx context.Context) (err error) {
 	return err
 }
 
-// resolveSplitBrain waits until both boxes know of each other, and picks the side of one of them.
+// resolveSplitBrain waits until both boxes have noticed that they diverged, and chooses the side of
+// box b. It then verifies all files at both boxes.
 func (s *scenario) resolveSplitBrain(ctx context.Context) error {
 	houseA, houseB, _, _ := scenarioHouses()
 	start := time.Now()

@@ -12,12 +12,13 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// survivorWriteCount is how many files are written where one of two houses is left.
+// survivorWriteCount is how many files are written at the survivor of two houses.
 const survivorWriteCount = 200
 
-// RunTwoHouses lets one of two houses burn: what is left is no majority of anything. People
-// log in at the other house, read all and write on; its keeper gives the lost house
-// up; a fresh box in a new house makes it safe again.
+// RunTwoHouses runs the scenario in which one of two houses is lost, so that no shard has a
+// majority left. Users log in at the surviving house, read all files and continue to write. The
+// keeper of that house declares the other house lost. A new box in a new house then makes the data
+// safe again.
 func RunTwoHouses(ctx context.Context, cfg Config) error {
 	return runScenario(ctx, cfg, scenarioPhase{"two houses settle", (*scenario).setUpTwoHouses}, scenarioPhase{"one of them burns", (*scenario).destroyOneOfTwo},
 		scenarioPhase{"the other takes over", (*scenario).takeOver}, scenarioPhase{"a new neighbour joins", (*scenario).addNewHouse})
@@ -98,11 +99,12 @@ func (s *scenario) destroyOneOfTwo(ctx context.Context) error {
 	return nil
 }
 
-// maxFirstWriteDelay is by when a write is answered after the other house went dark. It takes
-// four seconds to notice.
+// maxFirstWriteDelay is the time within which a write must be acknowledged after the other house
+// goes offline. A box takes four seconds to notice the outage.
 const maxFirstWriteDelay = 10 * time.Second
 
-// takeOver has the keeper of what is left give the lost house up.
+// takeOver has the keeper of the surviving house declare the other house lost, and waits until all
+// writes are committed.
 func (s *scenario) takeOver(ctx context.Context) error {
 	houseA, houseB, _, _ := scenarioHouses()
 	start := time.Now()
@@ -124,7 +126,7 @@ func hasNoPendingWrites(r status.Report) bool {
 	return !slices.ContainsFunc(r.Spaces, func(sp status.Space) bool { return sp.UnreplicatedWrites > 0 })
 }
 
-// addNewHouse has a fresh box join from a new house, under load.
+// addNewHouse has a new box join from a new house under write load, and then verifies all files.
 func (s *scenario) addNewHouse(ctx context.Context) (err error) {
 	_, houseB, houseC, _ := scenarioHouses()
 	start := time.Now()
@@ -155,7 +157,8 @@ func (s *scenario) addNewHouse(ctx context.Context) (err error) {
 	return nil
 }
 
-// declareHouseLost has a keeper give a house up, as soon as that house is seen to be dark.
+// declareHouseLost has a keeper declare a house lost. It retries until the box sees that house as
+// offline.
 func (s *scenario) declareHouseLost(ctx context.Context, box *boxproc.Box, house, keeper string) error {
 	start := time.Now()
 	for {

@@ -21,21 +21,21 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// rcloneUpload is rclone copying the source to a box, through a proxy that notes what
-// every write was answered.
+// rcloneUpload is an rclone process that copies the source files to a box. Its requests pass
+// through a proxy that records the response to every write.
 type rcloneUpload struct {
 	scenario *scenario
 	proxy    *http.Server
 	cmd      *exec.Cmd
-	stderr   bytes.Buffer  // read only once ended is closed
-	done     chan struct{} // closed when rclone is gone
-	exitErr  error         // how it ended; read only once ended is closed
+	stderr   bytes.Buffer  // read only after done is closed
+	done     chan struct{} // closed when rclone has exited
+	exitErr  error         // result of rclone; read only after done is closed
 
-	bytesSent  atomic.Int64 // of bodies that went through
-	filesAcked atomic.Int64 // answered
+	bytesSent  atomic.Int64 // request body bytes that passed the proxy
+	filesAcked atomic.Int64 // acknowledged writes
 }
 
-// startUpload has rclone copy what is not there yet.
+// startUpload starts rclone, which copies the files that the box does not have yet.
 func (s *scenario) startUpload(ctx context.Context, box *boxproc.Box) (*rcloneUpload, error) {
 	u := &rcloneUpload{scenario: s, done: make(chan struct{})}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -47,7 +47,7 @@ func (s *scenario) startUpload(ctx context.Context, box *boxproc.Box) (*rcloneUp
 		return nil, fmt.Errorf("upload: %w", err)
 	}
 	u.proxy = &http.Server{Handler: u.newRecordingProxy(target), ReadHeaderTimeout: time.Minute}
-	go u.proxy.Serve(l) // ends with stop
+	go u.proxy.Serve(l) // returns when stop is called
 	if err := u.startRclone(ctx, "http://"+l.Addr().String()+"/dav/"+testUser); err != nil {
 		u.proxy.Close()
 		return nil, err
@@ -68,14 +68,15 @@ func (u *rcloneUpload) startRclone(ctx context.Context, davURL string) error {
 	if err := u.cmd.Start(); err != nil {
 		return fmt.Errorf("the fire needs rclone: %w", err)
 	}
-	go func() { // ends with rclone
+	go func() { // returns when rclone exits
 		u.exitErr = u.cmd.Wait()
 		close(u.done)
 	}()
 	return nil
 }
 
-// newRecordingProxy is a proxy to the box that counts and notes.
+// newRecordingProxy returns a reverse proxy to target that counts bytes and files, and records
+// acknowledged writes in the ledger.
 func (u *rcloneUpload) newRecordingProxy(target *url.URL) http.Handler {
 	p := httputil.NewSingleHostReverseProxy(target)
 	p.ErrorLog = log.New(io.Discard, "", 0)
@@ -110,20 +111,21 @@ func (c *countingReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// progress is between 0 and 1; files and bytes count the same.
+// progress returns the completed fraction of the upload, from 0 to 1. Files and bytes have equal
+// weight.
 func (u *rcloneUpload) progress() float64 {
 	src := u.scenario.source
 	return float64(u.filesAcked.Load())/float64(len(src.paths))/2 + float64(u.bytesSent.Load())/float64(src.totalBytes)/2
 }
 
-// waitForProgress waits for the moment of the upload.
+// waitForProgress waits until the given fraction of the upload is complete.
 func (u *rcloneUpload) waitForProgress(ctx context.Context, fraction float64) error {
 	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	for u.progress() < fraction {
 		select {
 		case <-u.done:
-			return u.exitError() // without an error, it was faster than we looked
+			return u.exitError() // nil if rclone finished between two polls
 		case <-ctx.Done():
 			return fmt.Errorf("the upload is at %.2f, not yet at %.2f: %w", u.progress(), fraction, ctx.Err())
 		case <-time.After(time.Millisecond):
@@ -132,7 +134,7 @@ func (u *rcloneUpload) waitForProgress(ctx context.Context, fraction float64) er
 	return nil
 }
 
-// wait waits until everything is uploaded.
+// wait waits until all files are uploaded.
 func (u *rcloneUpload) wait(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
@@ -144,7 +146,8 @@ func (u *rcloneUpload) wait(ctx context.Context) error {
 	}
 }
 
-// exitError is how rclone ended; it has.
+// exitError returns rclone's error with the end of its output. It must be called only after rclone
+// has exited.
 func (u *rcloneUpload) exitError() error {
 	if u.exitErr != nil {
 		return fmt.Errorf("rclone: %w:\n%s", u.exitErr, boxproc.LastLines(u.stderr.String(), 15))
@@ -152,7 +155,7 @@ func (u *rcloneUpload) exitError() error {
 	return nil
 }
 
-// stop ends rclone and the proxy. It may be called twice.
+// stop kills rclone and closes the proxy. It may be called more than once.
 func (u *rcloneUpload) stop() {
 	if err := u.cmd.Process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		fmt.Fprintln(u.scenario.Out, "end rclone:", err)

@@ -11,7 +11,7 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// newWebClient is the person at the pages of one box; it follows no redirects.
+// newWebClient returns an HTTP client for a box's web UI. The client does not follow redirects.
 func newWebClient() *http.Client {
 	return &http.Client{
 		Timeout:       requestTimeout,
@@ -19,7 +19,7 @@ func newWebClient() *http.Client {
 	}
 }
 
-// logIn fills in the login page of a box and returns the cookie that it gives.
+// logIn submits the login form of a box as the test user and returns the session cookie.
 func logIn(ctx context.Context, box *boxproc.Box) (*http.Cookie, error) {
 	return logInAs(ctx, box, testUser)
 }
@@ -29,13 +29,14 @@ func logInAs(ctx context.Context, box *boxproc.Box, login string) (*http.Cookie,
 	if err != nil {
 		return nil, err
 	}
-	if cookies := resp.Cookies(); len(cookies) > 0 { // the session comes first
+	if cookies := resp.Cookies(); len(cookies) > 0 { // the session cookie comes first
 		return cookies[0], nil
 	}
 	return nil, fmt.Errorf("log in at %s: the page gives no session", box.URL())
 }
 
-// postForm sends a form, which must lead on. The answer has no body; it is nil where none came.
+// postForm submits a form and expects a redirect. The body of the returned response is closed. The
+// response is nil if the box did not answer.
 func postForm(ctx context.Context, box *boxproc.Box, cookie *http.Cookie, path string, form url.Values) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, box.URL()+path, strings.NewReader(form.Encode()))
 	if err != nil {
@@ -56,7 +57,8 @@ func postForm(ctx context.Context, box *boxproc.Box, cookie *http.Cookie, path s
 	return resp, nil
 }
 
-// checkFilesPage opens the person's files at a box with a cookie that any box gave.
+// checkFilesPage checks that a box lists the test user's files. The session cookie may come from
+// any box.
 func checkFilesPage(ctx context.Context, box *boxproc.Box, cookie *http.Cookie) error {
 	page, err := getPage(ctx, box, cookie, "/files/"+testUser)
 	if err == nil && !strings.Contains(string(page), "Album") {
@@ -65,7 +67,7 @@ func checkFilesPage(ctx context.Context, box *boxproc.Box, cookie *http.Cookie) 
 	return err
 }
 
-// getPage returns what a box has at a path.
+// getPage returns the body of the page at path.
 func getPage(ctx context.Context, box *boxproc.Box, cookie *http.Cookie, path string) ([]byte, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, box.URL()+path, nil)
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package install makes a box of a Linux machine with systemd: a user, a folder for
-// what the box keeps, a hardened unit. Taking it away again leaves the folder.
+// Package install sets up redhen as a service on a Linux machine with systemd. It creates a user, a
+// state directory and a hardened unit. Uninstalling leaves the state directory in place.
 package install
 
 import (
@@ -16,7 +16,7 @@ import (
 	"strings"
 )
 
-// Where everything is, below Config.Root.
+// Paths of an installation, below [Config.Root].
 const (
 	BinaryPath   = "/usr/local/bin/redhen"
 	UnitPath     = "/etc/systemd/system/redhen.service"
@@ -24,8 +24,8 @@ const (
 	SettingsPath = "/etc/default/redhen"
 	StateDir     = "/var/lib/redhen"
 
-	debianUnitPath    = "/usr/lib/systemd/system/redhen.service" // of the Debian package
-	systemdRuntimeDir = "/run/systemd/system"                    // there while systemd runs
+	debianUnitPath    = "/usr/lib/systemd/system/redhen.service" // installed by the Debian package
+	systemdRuntimeDir = "/run/systemd/system"                    // exists while systemd is running
 )
 
 var (
@@ -37,7 +37,7 @@ var (
 	defaultSettings string
 )
 
-// Errors that the command turns into sentences.
+// Errors that the redhen command translates into messages for the user.
 var (
 	ErrNotRoot                = errors.New("only root can install a box")
 	ErrNoSystemd              = errors.New("this machine has no systemd")
@@ -46,17 +46,18 @@ var (
 	ErrPortInUse              = errors.New("another program uses the address of the pages")
 )
 
-// Config says what to install. Zero values mean the default, but for From and Run.
+// Config describes what to install. Zero values select the defaults, except that SourceBinary and
+// RunCommand are required.
 type Config struct {
-	SourceBinary string // the program to install
-	HTTPAddr     string // where the pages are; "" = :80
-	P2PPort      int    // 0 = 4717
-	Root         string // below which the files go; "" = /
+	SourceBinary string // path of the binary to install
+	HTTPAddr     string // listen address of the web UI; "" means :80
+	P2PPort      int    // peer-to-peer port; 0 means 4717
+	Root         string // directory below which the files are installed; "" means /
 	Out          io.Writer
 
-	// RunCommand runs a program of the machine and waits for it.
+	// RunCommand runs a system command and waits for it to exit.
 	RunCommand func(ctx context.Context, name string, args ...string) error
-	// UID is who asks; 0 is root.
+	// UID is the user ID of the caller; 0 is root.
 	UID int
 }
 
@@ -69,9 +70,9 @@ func (c *Config) fileExists(p string) bool {
 
 func (c *Config) printLine(format string, args ...any) { fmt.Fprintf(c.Out, format+"\n", args...) }
 
-// Install makes this machine a box, or brings the program of an installed one up to
-// date. Settings that are there stay, but for those that are named. Without a running
-// systemd, as in a chroot, everything is put in place and nothing started.
+// Install installs a box on this machine, or updates the binary of an existing installation.
+// Existing settings are preserved unless c overrides them. If systemd is not running, as in a
+// chroot, Install puts all files in place and starts nothing.
 func Install(ctx context.Context, c Config) error {
 	if err := c.checkCanInstall(); err != nil {
 		return err
@@ -108,7 +109,7 @@ func (c *Config) checkCanInstall() error {
 		return ErrNoSystemd
 	}
 	if c.fileExists(UnitPath) || !c.fileExists(systemdRuntimeDir) {
-		return nil // its own box may hold the port
+		return nil // an installed box may hold the port itself
 	}
 	httpAddr := c.HTTPAddr
 	if httpAddr == "" {
@@ -149,7 +150,8 @@ func (c *Config) writeFiles() error {
 	return nil
 }
 
-// withSetting replaces the line of a name, or adds one.
+// withSetting returns the settings file with the line for name replaced, or appended if there is
+// none.
 func withSetting(file, name, value string) string {
 	lines := strings.Split(strings.TrimRight(file, "\n"), "\n")
 	done := false
@@ -180,8 +182,9 @@ func (c *Config) copyBinary() error {
 	return writeFileAtomic(c.rootedPath(BinaryPath), from, 0o755)
 }
 
-// writeFileAtomic writes a file beside the old one and takes its place: a program that runs
-// cannot be written over, and a power cut leaves the old or the new one.
+// writeFileAtomic writes a temporary file and renames it to path. A running binary cannot be
+// overwritten in place, and the rename ensures that a power cut leaves either the old or the new
+// file.
 func writeFileAtomic(path string, content io.Reader, mode fs.FileMode) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return fmt.Errorf("install: %w", err)
@@ -202,7 +205,7 @@ func writeFileAtomic(path string, content io.Reader, mode fs.FileMode) error {
 	return nil
 }
 
-// createUser makes the user of the box, by systemd or by hand.
+// createUser creates the system user of the box with systemd-sysusers, and falls back to useradd.
 func (c *Config) createUser(ctx context.Context) error {
 	args := []string{SysusersPath}
 	if c.Root != "" {
@@ -222,7 +225,7 @@ func (c *Config) createUser(ctx context.Context) error {
 	return nil
 }
 
-// enableUnitBySymlink has the unit start with the machine: what systemctl enable does.
+// enableUnitBySymlink creates the symlink that starts the unit at boot, as systemctl enable would.
 func (c *Config) enableUnitBySymlink() error {
 	link := c.rootedPath("/etc/systemd/system/multi-user.target.wants/redhen.service")
 	if err := os.MkdirAll(filepath.Dir(link), 0o755); err != nil {
@@ -234,8 +237,8 @@ func (c *Config) enableUnitBySymlink() error {
 	return nil
 }
 
-// Uninstall stops the box and takes away what Install put in place, but for what the
-// box keeps, and the user whom that belongs to.
+// Uninstall stops the box and removes what [Install] put in place, except for the state directory
+// and the user that owns it.
 func Uninstall(ctx context.Context, c Config) error {
 	switch {
 	case c.UID != 0:

@@ -12,12 +12,12 @@ import (
 	"testing"
 )
 
-// fakeMachine is a folder that looks like a Linux machine with systemd.
+// fakeMachine is a directory that looks like the root of a Linux machine with systemd.
 type fakeMachine struct {
 	Config
 	t              *testing.T
 	commandsRun    []string
-	missingCommand string // a program that is not there
+	missingCommand string // a command that fails as if it were not installed
 	out            bytes.Buffer
 }
 
@@ -111,7 +111,8 @@ func TestInstallAndUninstall(t *testing.T) {
 	}
 }
 
-// An update keeps the settings that somebody made, but for those that are named now.
+// Reinstalling preserves the existing settings, except for those that the new configuration
+// overrides.
 func TestInstall_PreservesSettings(t *testing.T) {
 	m := newFakeMachine(t, false)
 	m.writeFile(SettingsPath, "# mine\nREDHEN_HTTP=:8080\nGOGC=50")
@@ -128,13 +129,13 @@ func TestInstall_PreservesSettings(t *testing.T) {
 	if err := Install(t.Context(), m.Config); err != nil || m.readFile(BinaryPath) != "a newer program" {
 		t.Errorf("program %q, %v", m.readFile(BinaryPath), err)
 	}
-	m.SourceBinary = filepath.Join(m.Root, BinaryPath) // the installed one installs itself
+	m.SourceBinary = filepath.Join(m.Root, BinaryPath) // the installed binary installs itself
 	if err := Install(t.Context(), m.Config); err != nil || m.readFile(BinaryPath) != "a newer program" {
 		t.Errorf("program %q, %v", m.readFile(BinaryPath), err)
 	}
 }
 
-// Where systemd does not run, the unit is linked to start with the machine.
+// If systemd is not running, Install creates the symlink that starts the unit at boot.
 func TestInstall_EnablesUnitInChroot(t *testing.T) {
 	m := newFakeMachine(t, false)
 	if err := Install(t.Context(), m.Config); err != nil {
@@ -184,13 +185,13 @@ func TestCreateUser_FallsBackToUseradd(t *testing.T) {
 	if err := Install(t.Context(), m.Config); err == nil {
 		t.Error("a user in another root was made here")
 	}
-	m.Root, m.commandsRun = "", nil // only createUser: nothing is written
+	m.Root, m.commandsRun = "", nil // only createUser is called, so nothing is written
 	if err := m.createUser(t.Context()); err != nil || len(m.commandsRun) != 2 || !strings.HasPrefix(m.commandsRun[1], "useradd --system") {
 		t.Errorf("ran %q, %v", m.commandsRun, err)
 	}
 }
 
-// The unit is what keeps a fault in the box from the machine: these lines must stay.
+// The unit's hardening protects the machine from a bug in the box, so these lines must stay.
 func TestUnitTemplate_IsHardened(t *testing.T) {
 	for _, line := range []string{
 		"User=redhen", "ProtectSystem=strict", "NoNewPrivileges=yes", "CapabilityBoundingSet=CAP_NET_BIND_SERVICE",

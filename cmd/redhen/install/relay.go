@@ -11,7 +11,8 @@ import (
 	"strings"
 )
 
-// Where a relay is, below Config.Root. Program and user are those of a box.
+// Paths of a relay installation, below [Config.Root]. A relay uses the same binary and user as a
+// box.
 const (
 	RelayUnitPath     = "/etc/systemd/system/redhen-relay.service"
 	RelaySettingsPath = "/etc/default/redhen-relay"
@@ -25,18 +26,20 @@ var (
 	defaultRelaySettings string
 )
 
-// RelayOptions says for whom a relay is installed, and how much it passes on.
+// RelayOptions says which circles a relay serves and how much traffic it forwards.
 type RelayOptions struct {
-	AllowedCircles []string // keys of circles
-	DailyLimitGB   int      // for each circle; 0 = as before, or no bound
-	MetricsAddr    string   // host:port; "" = as before, or nowhere
+	AllowedCircles []string // keys of the circles that may use the relay
+	DailyLimitGB   int      // per circle; 0 keeps the existing setting, by default unlimited
+	MetricsAddr    string   // host:port; "" keeps the existing setting, by default off
 }
 
-// ErrNoAllowedCircles says that no circle was named, now or before.
+// ErrNoAllowedCircles means that neither the options nor the existing settings allow any circle to
+// use the relay.
 var ErrNoAllowedCircles = errors.New("the relay is for no circle")
 
-// InstallRelay makes this machine a relay, or changes one: settings that are there stay,
-// but for those that are named. A box may be installed beside it, on another port.
+// InstallRelay installs a relay on this machine, or reconfigures an existing one. Existing settings
+// are preserved unless c or r overrides them. A box may be installed on the same machine, on
+// another port.
 func InstallRelay(ctx context.Context, c Config, r RelayOptions) error {
 	if err := c.checkCanInstallRelay(); err != nil {
 		return err
@@ -77,7 +80,8 @@ func (c *Config) checkCanInstallRelay() error {
 	return nil
 }
 
-// renderRelaySettings returns the settings file.
+// renderRelaySettings returns the content of the relay's settings file, with the given options
+// applied.
 func (c *Config) renderRelaySettings(r RelayOptions) (string, error) {
 	existing, err := os.ReadFile(c.rootedPath(RelaySettingsPath))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -105,8 +109,8 @@ func (c *Config) renderRelaySettings(r RelayOptions) (string, error) {
 	return values, nil
 }
 
-// UninstallRelay stops the relay and takes it away, but for its key, so that it comes back
-// under the same name. The program stays while a box uses it.
+// UninstallRelay stops and removes the relay. It leaves the relay's key, so that a reinstalled
+// relay has the same identity. The binary stays if a box uses it.
 func UninstallRelay(ctx context.Context, c Config) error {
 	switch {
 	case c.UID != 0:

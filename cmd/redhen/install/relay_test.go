@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// Rule: a relay is installed for circles that are named, keeps its settings over an
-// update and its key over an uninstall, and a box beside it is not touched.
+// A relay is installed only if some circle is allowed to use it. It keeps its settings across a
+// reinstall and its key across an uninstall. A box on the same machine is not affected.
 func TestInstallRelay_PreservesSettingsAndKey(t *testing.T) {
 	m := newFakeMachine(t, true)
 	if err := InstallRelay(t.Context(), m.Config, RelayOptions{}); !errors.Is(err, ErrNoAllowedCircles) || !m.isMissing(RelayUnitPath) || !m.isMissing(BinaryPath) || len(m.commandsRun) != 0 {
@@ -58,8 +58,8 @@ func TestInstallRelay_RequiresRootAndSystemd(t *testing.T) {
 	}
 }
 
-// The unit of a relay keeps the machine as that of a box does, line for line, and starts
-// what is allowed in the settings.
+// The relay's unit has the same hardening lines as the box's unit, and it starts the relay with the
+// values from the settings file.
 func TestRelayUnitTemplate_IsHardened(t *testing.T) {
 	hardeningSection := func(u string) string { return u[strings.Index(u, "# Not root"):] }
 	if hardeningSection(relayUnitTemplate) != hardeningSection(unitTemplate) {

@@ -9,20 +9,20 @@ import (
 	"strings"
 )
 
-// memoryLimitPercent of the memory is for the Go runtime. The rest is for the page cache, which holds
-// the states, and for the processes that decode pictures.
+// memoryLimitPercent is the share of the available memory that the Go runtime may use. The rest is
+// for the page cache, which holds the state files, and for the processes that decode images.
 const memoryLimitPercent = 60
 
-// SetMemoryLimit has the garbage collector keep the process within the memory that it can have, unless
-// GOMEMLIMIT says otherwise.
+// SetMemoryLimit sets the Go runtime's soft memory limit according to the memory that is available
+// to the process. It does nothing if GOMEMLIMIT is set.
 func SetMemoryLimit() {
 	if have := availableMemory(os.DirFS("/")); have > 0 && os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(have / 100 * memoryLimitPercent)
 	}
 }
 
-// availableMemory returns the least of the machine's memory, the limits of this process's control groups
-// and its limit on data, in bytes. It is zero if none can be read.
+// availableMemory returns the smallest of the machine's memory, the limits of this process's
+// cgroups and its data size limit, in bytes. It returns zero if none of them can be read.
 func availableMemory(root fs.FS) (least int64) {
 	consider := func(file, label string, unit int64) {
 		text, _ := fs.ReadFile(root, file) // a missing file sets no limit
@@ -34,7 +34,7 @@ func availableMemory(root fs.FS) (least int64) {
 	}
 	consider("proc/meminfo", "MemTotal:", 1<<10)
 	consider("proc/self/limits", "Max data size", 1)
-	consider("sys/fs/cgroup/memory/memory.limit_in_bytes", "", 1) // version 1, in a container
+	consider("sys/fs/cgroup/memory/memory.limit_in_bytes", "", 1) // cgroup v1, in a container
 	groups, _ := fs.ReadFile(root, "proc/self/cgroup")
 	_, group, _ := strings.Cut(string(groups), "0::")
 	for group = path.Clean("/" + strings.TrimSpace(group)); ; group = path.Dir(group) {

@@ -1,5 +1,6 @@
-// Package memtrim gives memory back to the system when a burst of work is over. Go by itself collects
-// only when more is allocated, or after two minutes, and takes minutes more to let go of what is free.
+// Package memtrim returns memory to the operating system after a burst of work. On its own, the Go
+// runtime collects garbage only when more memory is allocated or after two minutes, and it takes
+// several more minutes to release the free memory.
 package memtrim
 
 import (
@@ -12,20 +13,22 @@ import (
 
 const (
 	pollInterval      = 15 * time.Second
-	maxIdleAllocBytes = 16 << 20 // bytes: so much is allocated between two looks when little goes on
-	heapSlackBytes    = 12 << 20 // bytes: the heap of an idle box grows by less between two collections
+	maxIdleAllocBytes = 16 << 20 // an idle process allocates less than this between two polls
+	heapSlackBytes    = 12 << 20 // an idle box's heap grows by less than this between two collections
 )
 
-// Trim looks after the heap of this process until ctx ends.
+// Trim polls the heap of this process and releases unused memory after each burst of work. It runs
+// until ctx is done.
 func Trim(ctx context.Context) { trimLoop(ctx, readHeapStats, releaseMemory) }
 
-// heapStats is what the heap has of the system, and all that was ever allocated; in bytes.
+// heapStats holds the heap memory obtained from the operating system and the cumulative total of
+// all allocations, both in bytes.
 type heapStats struct{ heldBytes, totalAllocBytes uint64 }
 
 func trimLoop(ctx context.Context, readStats func() heapStats, freeMemory func()) {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
-	last, minHeld := readStats(), uint64(0) // held since the last release; a start is a burst, too
+	last, minHeld := readStats(), uint64(0) // the lowest heap size since the last release; startup counts as a burst
 	for {
 		select {
 		case <-ctx.Done():
@@ -52,6 +55,6 @@ func readHeapStats() heapStats {
 }
 
 func releaseMemory() {
-	runtime.GC() // what a sync.Pool has outlives one collection
+	runtime.GC() // the contents of a sync.Pool survive one collection
 	debug.FreeOSMemory()
 }

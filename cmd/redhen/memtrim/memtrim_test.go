@@ -10,13 +10,14 @@ import (
 	"time"
 )
 
-// Rule: memory goes back once, when the work is over; not during it, not while idle, and not again for what stays in use.
+// Memory is released once, when a burst of work is over. It is not released during the burst or
+// while the process is idle, and memory that stays in use does not cause another release.
 func TestTrim_ReleasesMemoryAfterBurst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		steps := []struct{ allocatedMiB, heldMiB, liveMiB uint64 }{ // in MiB
-			{1, 25, 10}, {1, 14, 10}, {1, 19, 10}, // the start, and idle
-			{500, 90, 40}, {500, 90, 40}, {1, 90, 30}, {1, 31, 30}, // a burst of which much stays
-			{1, 12, 10}, {1, 28, 10}, // that has gone by itself; a password
+			{1, 25, 10}, {1, 14, 10}, {1, 19, 10}, // startup, then idle
+			{500, 90, 40}, {500, 90, 40}, {1, 90, 30}, {1, 31, 30}, // a burst after which much memory stays in use
+			{1, 12, 10}, {1, 28, 10}, // the runtime has released that by itself; then a password is hashed
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(len(steps))*pollInterval+time.Second)
 		defer cancel()
@@ -35,7 +36,7 @@ func TestTrim_ReleasesMemoryAfterBurst(t *testing.T) {
 	})
 }
 
-// Rule: what was in a pool goes, too.
+// Memory that was held by a sync.Pool is released too.
 func TestReleaseMemory_FreesPooledMemory(t *testing.T) {
 	var pool sync.Pool
 	for range 8 {

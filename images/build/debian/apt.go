@@ -14,24 +14,26 @@ import (
 	"strings"
 )
 
-// archiveKeyringPath is what apt checks Debian's signatures by.
+// archiveKeyringPath is the keyring with which apt verifies Debian's signatures.
 const archiveKeyringPath = "/usr/share/keyrings/debian-archive-keyring.gpg"
 
-// ErrPinnedVersionGone says that Debian has another version than the pinned one.
+// ErrPinnedVersionGone means that Debian has a different version of a package than the pinned one.
 var ErrPinnedVersionGone = errors.New("a pinned version is no longer what Debian has: run make pins, and look at what changed")
 
-// PackageStore fetches packages and keeps them.
+// PackageStore downloads Debian packages and caches them on disk.
 type PackageStore struct {
-	CacheDir string    // where packages are kept; empty: a folder of this person's cache
-	Log      io.Writer // nil: none
-	// RequirePinned refuses what is not as pinned. Otherwise a version that Debian has taken
-	// back, most often for the sake of security, is followed by the one that it has now.
+	CacheDir string    // if empty, a directory in the user's cache is used
+	Log      io.Writer // nil discards the log
+	// RequirePinned rejects any package that differs from its pin. Otherwise, if Debian has
+	// withdrawn a pinned version, which usually happens for security reasons, the current version
+	// is used.
 	RequirePinned bool
-	// IgnorePins takes whatever Debian has now, in any case.
+	// IgnorePins ignores the pins and always uses Debian's current versions.
 	IgnorePins bool
 }
 
-// MissingPrerequisite names what this computer lacks to fetch packages; empty: nothing.
+// MissingPrerequisite returns the name of a tool or file that this computer needs to download
+// packages but does not have. It returns "" if nothing is missing.
 func MissingPrerequisite() string {
 	for _, tool := range []string{"apt-get", "apt-cache", "dpkg-deb"} {
 		if _, err := exec.LookPath(tool); err != nil {
@@ -44,7 +46,8 @@ func MissingPrerequisite() string {
 	return ""
 }
 
-// Fetch returns the files of packages, in the order of their names.
+// Fetch returns the paths of the named packages' .deb files, in the same order as names. It
+// downloads the packages that are not in the cache.
 func (s *PackageStore) Fetch(ctx context.Context, arch string, names ...string) ([]string, error) {
 	if err := s.initCache(); err != nil {
 		return nil, err
@@ -74,7 +77,8 @@ func (s *PackageStore) Fetch(ctx context.Context, arch string, names ...string) 
 	return paths, nil
 }
 
-// resolvePins are those of the packages, without version and hash where none is asked for.
+// resolvePins returns the pins of the named packages. If IgnorePins is set, the pins have no
+// version and no hash.
 func (s *PackageStore) resolvePins(arch string, names []string) (wanted []Pin, err error) {
 	all, err := Pins()
 	if err != nil {
@@ -93,6 +97,7 @@ func (s *PackageStore) resolvePins(arch string, names []string) (wanted []Pin, e
 	return wanted, nil
 }
 
+// initCache fills in the store's defaults and creates its cache directory.
 func (s *PackageStore) initCache() error {
 	if s.Log == nil {
 		s.Log = io.Discard
@@ -107,10 +112,11 @@ func (s *PackageStore) initCache() error {
 	return os.MkdirAll(s.CacheDir, 0o755)
 }
 
-// cachePath is where a package with this hash is kept.
+// cachePath returns the path at which the package with the pin's hash is cached.
 func (s *PackageStore) cachePath(p Pin) string { return filepath.Join(s.CacheDir, p.SHA256+".deb") }
 
-// downloadToCache has apt bring packages, keeps them under their hashes, and notes where.
+// downloadToCache downloads packages with apt, caches them under their hashes, and records their
+// paths in cached.
 func (s *PackageStore) downloadToCache(ctx context.Context, arch string, pins []Pin, cached map[string]string) error {
 	a, err := s.newAptClient(ctx, arch)
 	if err != nil {
@@ -136,7 +142,8 @@ func (s *PackageStore) downloadToCache(ctx context.Context, arch string, pins []
 	return s.verifyAndCache(ctx, dir, pins, cached)
 }
 
-// verifyAndCache moves the packages in a folder to where they are kept.
+// verifyAndCache checks the packages in dir against their pins, moves them into the cache, and
+// records their paths in cached.
 func (s *PackageStore) verifyAndCache(ctx context.Context, dir string, pins []Pin, cached map[string]string) error {
 	got, err := filepath.Glob(filepath.Join(dir, "*.deb"))
 	if err != nil {
@@ -165,7 +172,7 @@ func (s *PackageStore) verifyAndCache(ctx context.Context, dir string, pins []Pi
 	return nil
 }
 
-// hashFileHex is the SHA-256 of a file in hex, empty when it cannot be read.
+// hashFileHex returns the SHA-256 hash of a file in hex, or "" if the file cannot be read.
 func hashFileHex(path string) string {
 	f, err := os.Open(path)
 	if err != nil {
@@ -179,14 +186,14 @@ func hashFileHex(path string) string {
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-// aptClient is Debian's own client, which looks at a list of its own and leaves this
-// computer's alone. It checks signatures and hashes.
+// aptClient runs Debian's apt-get with private package lists, so that this computer's own lists
+// stay unchanged. apt-get verifies signatures and hashes.
 type aptClient struct {
 	options []string
 	log     io.Writer
 }
 
-// newAptClient prepares the client for an architecture, with fresh lists.
+// newAptClient returns an apt client for an architecture, with freshly updated package lists.
 func (s *PackageStore) newAptClient(ctx context.Context, arch string) (*aptClient, error) {
 	root := filepath.Join(s.CacheDir, "apt-"+arch)
 	for _, dir := range []string{"state/lists/partial", "cache/archives/partial"} {
@@ -227,7 +234,8 @@ func (a *aptClient) runAptGet(ctx context.Context, dir string, args ...string) e
 	return nil
 }
 
-// download brings packages into a folder, those without a version in the newest one.
+// download downloads packages into dir. For a pin without a version, it downloads the newest
+// version.
 func (a *aptClient) download(ctx context.Context, dir string, pins []Pin) error {
 	args := []string{"download"}
 	for _, p := range pins {
@@ -239,7 +247,7 @@ func (a *aptClient) download(ctx context.Context, dir string, pins []Pin) error 
 	return a.runAptGet(ctx, dir, args...)
 }
 
-// hostSourcesList is a list of Suite at the mirrors that this computer uses for its own.
+// hostSourcesList returns a sources.list for [Suite] at the Debian mirrors that this computer uses.
 func hostSourcesList(ctx context.Context) (string, error) {
 	out, err := exec.CommandContext(ctx, "apt-get", "indextargets", "--format", "$(REPO_URI)", "Created-By: Packages").Output()
 	if err != nil {
@@ -269,7 +277,7 @@ func formatSourcesList(mirrors []string) (string, error) {
 	return list, nil
 }
 
-// ControlField reads a field of a package.
+// ControlField returns a control field of the package at path.
 func ControlField(ctx context.Context, path, field string) (string, error) {
 	out, err := exec.CommandContext(ctx, "dpkg-deb", "-f", path, field).Output()
 	if err != nil {
@@ -278,7 +286,7 @@ func ControlField(ctx context.Context, path, field string) (string, error) {
 	return strings.TrimSpace(string(out)), nil
 }
 
-// Unpack unpacks a package into a folder.
+// Unpack extracts the package at path into dir.
 func Unpack(ctx context.Context, path, dir string) error {
 	if out, err := exec.CommandContext(ctx, "dpkg-deb", "-x", path, dir).CombinedOutput(); err != nil {
 		return fmt.Errorf("unpack %s: %w: %s", filepath.Base(path), err, strings.TrimSpace(string(out)))

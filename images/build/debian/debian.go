@@ -1,7 +1,7 @@
-// Package debian takes what an image needs out of Debian's packages: the programs for
-// Wi-Fi with their libraries, the firmware of radios, and the rules of countries for
-// them. Each package is pinned by version and hash in pins.txt, and comes by apt from
-// the mirror that the computer uses anyway.
+// Package debian extracts the files that an image needs from Debian packages: the Wi-Fi programs
+// with their libraries, the Wi-Fi firmware, and the wireless regulatory database. Each package is
+// pinned by version and hash in pins.txt. apt downloads the packages from the mirror that the build
+// machine already uses.
 package debian
 
 import (
@@ -11,18 +11,18 @@ import (
 	"strings"
 )
 
-// Suite is the release of Debian that packages come from, whatever the computer that
-// bakes runs.
+// Suite is the Debian release that the packages come from, regardless of what the build machine
+// runs.
 const Suite = "trixie"
 
-// Pin is one package as it went into the images.
+// Pin identifies the exact version of a package that goes into the images.
 type Pin struct {
 	Name, Version string
-	Arch          string // Debian's word: amd64, arm64
-	SHA256        string // SHA-256 of the package, in hex
+	Arch          string // Debian's architecture name: amd64 or arm64
+	SHA256        string // hash of the package, in hex
 }
 
-// String is the line of a pin in pins.txt.
+// String formats the pin as a line of pins.txt.
 func (p Pin) String() string {
 	return strings.Join([]string{p.Name, p.Version, p.Arch, p.SHA256}, " ")
 }
@@ -47,7 +47,7 @@ func parsePins(text string) (all []Pin, err error) {
 	return all, nil
 }
 
-// findPin returns the pin of a package, false when it has none.
+// findPin returns the pin of a package, or false if the package has none.
 func findPin(all []Pin, name, arch string) (Pin, bool) {
 	i := slices.IndexFunc(all, func(p Pin) bool { return p.Name == name && p.Arch == arch })
 	if i < 0 {

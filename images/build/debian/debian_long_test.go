@@ -12,7 +12,7 @@ import (
 	"redhen/provision/testtier"
 )
 
-// buildTestPackage makes a package with a file.
+// buildTestPackage builds a Debian package that contains one file, and returns its path.
 func buildTestPackage(t *testing.T, name, file, content string) string {
 	t.Helper()
 	testtier.RequireTool(t, "dpkg-deb")
@@ -33,7 +33,8 @@ func buildTestPackage(t *testing.T, name, file, content string) string {
 	return to
 }
 
-// What came is kept only as it was pinned, and nothing may be missing.
+// A downloaded package is cached only if it matches its pin, and no requested package may be
+// missing.
 func TestVerifyAndCache_ChecksDownloadsAgainstPins(t *testing.T) {
 	path := buildTestPackage(t, "hostapd", "usr/sbin/hostapd", "program")
 	sum := hashFileHex(path)

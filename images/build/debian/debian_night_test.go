@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// Nothing of what programs and drivers load is missing in the image.
+// The image contains every library and firmware file that the programs and drivers load.
 func TestAddWifi_IncludesAllLibrariesAndFirmware(t *testing.T) {
 	if MissingPrerequisite() != "" {
 		t.Fatal("apt is not here")
@@ -35,8 +35,9 @@ func TestAddWifi_IncludesAllLibrariesAndFirmware(t *testing.T) {
 	}
 }
 
-// checkFirmwareForAllBoards looks for the firmware of each board as its driver does (brcmfmac/firmware.c): by the
-// chip (sdio.c) and the first name in the board's device tree, then by the chip alone.
+// checkFirmwareForAllBoards looks for the firmware of each board in the same way as the driver does
+// (brcmfmac/firmware.c). It first tries the chip name (sdio.c) with the first name in the board's
+// device tree, and then the chip name alone.
 func checkFirmwareForAllBoards(t *testing.T, tree string) {
 	t.Helper()
 	exists := func(name string) bool {
@@ -58,7 +59,8 @@ func checkFirmwareForAllBoards(t *testing.T, tree string) {
 	}
 }
 
-// checkLibrariesPresent looks that all libraries of a program, and theirs, are in a tree.
+// checkLibrariesPresent checks that tree contains all shared libraries that a program needs,
+// directly or indirectly.
 func checkLibrariesPresent(t *testing.T, tree, arch, name string, seen map[string]bool) {
 	t.Helper()
 	if seen[name] {

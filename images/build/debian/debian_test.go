@@ -27,7 +27,7 @@ func TestParsePins_RejectsMalformedLines(t *testing.T) {
 	}
 }
 
-// Packages come from the mirrors of this computer, and from nowhere else.
+// Packages come only from the Debian mirrors that this computer uses.
 func TestFormatSourcesList_UsesOnlyDebianMirrors(t *testing.T) {
 	got, err := formatSourcesList([]string{"http://mirror.example/debian/", "http://mirror.example/debian-security/", "http://mirror.example/debian/", "https://other.example/apt"})
 	want := "deb [signed-by=" + archiveKeyringPath + "] http://mirror.example/debian-security/ " + Suite + "-security main non-free-firmware\n" +

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// OutdatedPins names the pinned packages of an architecture of which Debian's security archive has a
-// newer version than the pinned one.
+// OutdatedPins describes each pinned package of an architecture for which Debian's security archive
+// has a newer version.
 func (s *PackageStore) OutdatedPins(ctx context.Context, arch string) (outdated []string, err error) {
 	if err := s.initCache(); err != nil {
 		return nil, err
@@ -35,7 +35,8 @@ func (s *PackageStore) OutdatedPins(ctx context.Context, arch string) (outdated 
 	return findOutdatedPins(ctx, pins, string(out))
 }
 
-// findOutdatedPins reads what apt-cache madison says: lines of "name | version | archive suite/part arch Packages".
+// findOutdatedPins finds the outdated pins in the output of apt-cache madison, which consists of
+// lines of the form "name | version | archive suite/part arch Packages".
 func findOutdatedPins(ctx context.Context, pins []Pin, madison string) (outdated []string, err error) {
 	sawSecurityArchive := false
 	for line := range strings.Lines(madison) {
@@ -47,7 +48,7 @@ func findOutdatedPins(ctx context.Context, pins []Pin, madison string) (outdated
 		name, version := strings.TrimSpace(f[0]), strings.TrimSpace(f[1])
 		i := slices.IndexFunc(pins, func(p Pin) bool { return p.Name == name })
 		if i < 0 {
-			continue // it was there, with a newer version
+			continue // already reported with a newer version
 		}
 		newer, err := isNewerVersion(ctx, version, pins[i].Version)
 		if err != nil {
@@ -64,7 +65,7 @@ func findOutdatedPins(ctx context.Context, pins []Pin, madison string) (outdated
 	return outdated, nil
 }
 
-// isNewerVersion compares versions as Debian does.
+// isNewerVersion reports whether version a is newer than version b, by Debian's rules.
 func isNewerVersion(ctx context.Context, a, b string) (bool, error) {
 	err := exec.CommandContext(ctx, "dpkg", "--compare-versions", a, "gt", b).Run()
 	if exitErr, ok := errors.AsType[*exec.ExitError](err); ok && exitErr.ExitCode() == 1 {

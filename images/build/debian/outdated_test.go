@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Rule: only what the security archive has, and has newer, holds a release up.
+// Only a newer version in the security archive blocks a release.
 func TestFindOutdatedPins_ReportsOnlySecurityUpdates(t *testing.T) {
 	if tool := MissingPrerequisite(); tool != "" {
 		t.Fatalf("this computer has no %s", tool)

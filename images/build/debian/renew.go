@@ -5,7 +5,8 @@ import (
 	"fmt"
 )
 
-// GeneratePinsFile returns pins.txt as Debian is now.
+// GeneratePinsFile returns the content of pins.txt for the package versions that Debian currently
+// has.
 func GeneratePinsFile(ctx context.Context, s *PackageStore) (string, error) {
 	unpinned := *s
 	unpinned.IgnorePins = true

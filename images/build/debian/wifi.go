@@ -10,12 +10,12 @@ import (
 	"strings"
 )
 
-// packageFile is a file of a package that goes into an image. %s stands for the folder of the
-// architecture's libraries. A path with a star is a pattern. The name in the image is
-// the same unless it is given.
+// packageFile names a file of a package that is copied into an image. In path, %s stands for the
+// architecture's library directory, and a path with a star is a glob pattern. The file has the same
+// path in the image unless destPath is set.
 type packageFile struct{ pkg, path, destPath string }
 
-// sharedLibraryFiles of the two programs, by package.
+// sharedLibraryFiles returns the shared libraries that wpa_supplicant and hostapd need.
 func sharedLibraryFiles() []packageFile {
 	var all []packageFile
 	for pkg, names := range map[string][]string{
@@ -31,13 +31,14 @@ func sharedLibraryFiles() []packageFile {
 	return all
 }
 
-// wifiFirmwareFiles of the radios of Raspberry Pis. The driver asks for each file with the board's name
-// in it, then without. Debian has none for the chip 43430b0, which some Zero 2 W have.
+// wifiFirmwareFiles returns the firmware files for the Wi-Fi chips of Raspberry Pis. The driver
+// requests each file first with the board's name in it and then without. Debian has no firmware for
+// the chip 43430b0, which some Zero 2 W boards have.
 func wifiFirmwareFiles() []packageFile {
 	const pkg = "firmware-brcm80211"
 	all := []packageFile{
 		{pkg: "raspi-firmware", path: "usr/lib/firmware/brcm/brcmfmac43456-sdio.*"},
-		{pkg: "raspi-firmware", path: "usr/lib/firmware/brcm/brcmfmac43455-sdio.txt"}, // for boards that the other package does not know yet
+		{pkg: "raspi-firmware", path: "usr/lib/firmware/brcm/brcmfmac43455-sdio.txt"}, // for boards that the other package does not cover yet
 	}
 	for _, chip := range []string{"43430", "43455"} {
 		for _, ext := range []string{"bin", "clm_blob", "raspberrypi,*.txt"} {
@@ -47,7 +48,7 @@ func wifiFirmwareFiles() []packageFile {
 	return all
 }
 
-// wifiFiles is all that goes into an image for Wi-Fi.
+// wifiFiles returns all files that an image needs for Wi-Fi.
 func wifiFiles(arch string) []packageFile {
 	all := append(sharedLibraryFiles(),
 		packageFile{pkg: "wpasupplicant", path: "usr/sbin/wpa_supplicant"},
@@ -62,7 +63,7 @@ func wifiFiles(arch string) []packageFile {
 	return all
 }
 
-// multiarchTriplet is Debian's name for an architecture's folder of libraries.
+// multiarchTriplet returns the name of Debian's library directory for an architecture.
 func multiarchTriplet(arch string) string {
 	if arch == "arm64" {
 		return "aarch64-linux-gnu"
@@ -70,7 +71,7 @@ func multiarchTriplet(arch string) string {
 	return "x86_64-linux-gnu"
 }
 
-// dynamicLinkerName is the program that starts those with libraries.
+// dynamicLinkerName returns the file name of the dynamic linker for an architecture.
 func dynamicLinkerName(arch string) string {
 	if arch == "arm64" {
 		return "ld-linux-aarch64.so.1"
@@ -78,7 +79,7 @@ func dynamicLinkerName(arch string) string {
 	return "ld-linux-x86-64.so.2"
 }
 
-// dynamicLinkerPath is where programs look for it.
+// dynamicLinkerPath returns the path at which programs expect the dynamic linker.
 func dynamicLinkerPath(arch string) string {
 	if arch == "arm64" {
 		return "lib/" + dynamicLinkerName(arch)
@@ -86,7 +87,8 @@ func dynamicLinkerPath(arch string) string {
 	return "lib64/" + dynamicLinkerName(arch)
 }
 
-// wifiPackageNames are the names of those that hold what is wanted, each once.
+// wifiPackageNames returns the sorted names of the packages that contain the Wi-Fi files, without
+// duplicates.
 func wifiPackageNames(arch string) (names []string) {
 	for _, t := range wifiFiles(arch) {
 		names = append(names, t.pkg)
@@ -95,9 +97,9 @@ func wifiPackageNames(arch string) (names []string) {
 	return slices.Compact(names)
 }
 
-// AddWifi puts into the root of an image what joins Wi-Fi networks and opens one:
-// wpa_supplicant and hostapd with their libraries, where their loader looks for them,
-// the rules of countries and, for Raspberry Pis, the radios' firmware.
+// AddWifi adds the files that are needed to join and to host Wi-Fi networks to an image's root
+// tree. These are wpa_supplicant and hostapd, their libraries in the places where the dynamic
+// linker looks for them, the regulatory database and, for Raspberry Pis, the Wi-Fi firmware.
 func (s *PackageStore) AddWifi(ctx context.Context, arch, tree string) error {
 	names := wifiPackageNames(arch)
 	paths, err := s.Fetch(ctx, arch, names...)
@@ -125,11 +127,12 @@ func (s *PackageStore) AddWifi(ctx context.Context, arch, tree string) error {
 			return err
 		}
 	}
-	// Kernels look for firmware in /lib, which is a folder of its own in gokrazy's root.
+	// The kernel looks for firmware in /lib, which is a separate directory in gokrazy's root file
+	// system.
 	return os.Symlink("../usr/lib/firmware", filepath.Join(tree, "lib/firmware"))
 }
 
-// copyInto copies what is taken from the unpacked packages into a tree.
+// copyInto copies the matching files from the unpacked packages in stage into tree.
 func (t packageFile) copyInto(stage, tree, triplet string) error {
 	pattern := strings.ReplaceAll(t.path, "%s", triplet)
 	root := os.DirFS(filepath.Join(stage, t.pkg))
@@ -152,7 +155,8 @@ func (t packageFile) copyInto(stage, tree, triplet string) error {
 	return nil
 }
 
-// copyFile copies a file, or what a link leads to in the same package.
+// copyFile copies a file. If the file is a symlink, it copies the link's target in the same
+// package.
 func copyFile(root, name, to string) error {
 	from, err := filepath.EvalSymlinks(filepath.Join(root, name))
 	if err != nil {

@@ -1,4 +1,4 @@
-// Command mkimage makes redhen's images. It is run from the folder of go.mod, by make.
+// Command mkimage builds redhen's images. make runs it from the directory of go.mod.
 package main
 
 import (
@@ -54,7 +54,8 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	return nil
 }
 
-// releaseWarnings are what else would be found out when people have what was made.
+// releaseWarnings returns warnings about problems that would otherwise be discovered only after the
+// images have been distributed.
 func releaseWarnings(c build.Config) (lines []string) {
 	if c.SigningKey == nil && len(c.ExtraTrustedKeys) == 0 {
 		lines = append(lines, "Boxes with these images can never be updated, since no key is in them: make release KEY=file signs, make image TRUST=file has them take what is signed.")
@@ -65,7 +66,8 @@ func releaseWarnings(c build.Config) (lines []string) {
 	return lines
 }
 
-// parseFlags reads what is to be made.
+// parseFlags parses and checks the command line. It returns the build configuration and the boards
+// to build.
 func parseFlags(ctx context.Context, args []string, stderr io.Writer) (c build.Config, boards []string, err error) {
 	c.ModuleDir = "."
 	flags := flag.NewFlagSet("mkimage", flag.ContinueOnError)
@@ -93,7 +95,7 @@ func parseFlags(ctx context.Context, args []string, stderr io.Writer) (c build.C
 		c.Log = stderr
 	}
 	if c.SigningKey != nil {
-		c.DebianPackages = &debian.PackageStore{Log: c.Log, RequirePinned: true} // what is signed is as pinned
+		c.DebianPackages = &debian.PackageStore{Log: c.Log, RequirePinned: true} // a signed image uses exactly the pinned packages
 	}
 	if u, err := url.Parse(c.DownloadURL); c.DownloadURL != "" && (err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http") {
 		return c, nil, fmt.Errorf("%q is no address of a folder: it begins with https://", c.DownloadURL)
@@ -108,7 +110,8 @@ func parseFlags(ctx context.Context, args []string, stderr io.Writer) (c build.C
 	return c, boards, err
 }
 
-// checkPinsUpToDate refuses packages that Debian has mended since they were pinned.
+// checkPinsUpToDate returns an error if Debian has published a security update for any pinned
+// package.
 func checkPinsUpToDate(ctx context.Context, s *debian.PackageStore, boards []string) error {
 	var all []string
 	for _, b := range boards {
@@ -124,8 +127,8 @@ func checkPinsUpToDate(ctx context.Context, s *debian.PackageStore, boards []str
 	return nil
 }
 
-// checkReleaseNumber refuses a number that boxes would not take for the time of the release, or
-// that is below the number which the same commit gets by itself.
+// checkReleaseNumber rejects a release number that boxes could not interpret as the time of the
+// release. The number must not be in the future, or below the default number of the same commit.
 func checkReleaseNumber(ctx context.Context, number uint64, now time.Time) error {
 	commit, _, err := build.LastCommit(ctx, ".")
 	if err != nil {
@@ -137,12 +140,13 @@ func checkReleaseNumber(ctx context.Context, number uint64, now time.Time) error
 	return nil
 }
 
-// readPrivateKey reads a key as "openssl genpkey -algorithm ed25519" writes it.
+// readPrivateKey reads a private key in the format that "openssl genpkey -algorithm ed25519"
+// writes.
 func readPrivateKey(path string) (ed25519.PrivateKey, error) {
 	return readPEMKey[ed25519.PrivateKey](path, "PRIVATE KEY", x509.ParsePKCS8PrivateKey)
 }
 
-// readPublicKey reads the public half as "openssl pkey -pubout" writes it.
+// readPublicKey reads a public key in the format that "openssl pkey -pubout" writes.
 func readPublicKey(path string) (ed25519.PublicKey, error) {
 	return readPEMKey[ed25519.PublicKey](path, "PUBLIC KEY", x509.ParsePKIXPublicKey)
 }
@@ -156,7 +160,7 @@ func readPEMKey[K any](path, blockType string, parse func([]byte) (any, error)) 
 	if block == nil {
 		return zero, errors.New("read key: it is not a PEM file")
 	}
-	if block.Type != blockType { // a password on it would be one
+	if block.Type != blockType { // for example, a password-protected key
 		return zero, fmt.Errorf("read key: %s holds %q, want a %s", path, block.Type, blockType)
 	}
 	k, err := parse(block.Bytes)

@@ -9,7 +9,7 @@ import (
 	"redhen/images/build"
 )
 
-// Boxes take the number of a release for its time.
+// Boxes interpret the number of a release as its time.
 func TestCheckReleaseNumber_RequiresPlausibleTime(t *testing.T) {
 	now := time.Now()
 	commit, _, err := build.LastCommit(t.Context(), ".")

@@ -52,7 +52,8 @@ func TestReadPrivateKey_AcceptsOnlyEd25519(t *testing.T) {
 	}
 }
 
-// The next key is trusted before it signs; what signs is no secret that lies about for that.
+// The next key is trusted before it signs anything. Only its public key is accepted for that, so
+// that the private key need not be on the build machine.
 func TestTrustFlag_AcceptsOnlyPublicKeys(t *testing.T) {
 	next, signer, err := ed25519.GenerateKey(nil)
 	if err != nil {
@@ -78,7 +79,8 @@ func TestTrustFlag_AcceptsOnlyPublicKeys(t *testing.T) {
 	}
 }
 
-// Who publishes what nobody can update, or get, is told before people have it.
+// mkimage warns about images that can never be updated or cannot be downloaded, before they are
+// distributed.
 func TestReleaseWarnings_ReportMissingKeyOrURL(t *testing.T) {
 	_, key, err := ed25519.GenerateKey(nil)
 	if err != nil {

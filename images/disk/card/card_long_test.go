@@ -13,7 +13,7 @@ import (
 	"redhen/provision/testtier"
 )
 
-// TestMakeFAT_IsReadableByMtools asks tools that have nothing in common with ours.
+// An independent implementation, mtools, can read the FAT partition.
 func TestMakeFAT_IsReadableByMtools(t *testing.T) {
 	mcopy := testtier.RequireTool(t, "mcopy")
 	f := newTestImage(t, sampleFiles())

@@ -19,10 +19,11 @@ import (
 	"redhen/provision/testtier"
 )
 
-// testModTime is when the files of tests were made.
+// testModTime is the timestamp of the files in tests.
 var testModTime = time.Date(2026, 11, 24, 12, 0, 0, 0, time.UTC)
 
-// newTestImage is a file with our partition table and a FAT with files.
+// newTestImage returns an image file with redhen's partition table and a FAT partition that holds
+// the given files.
 func newTestImage(t *testing.T, files map[string][]byte) *os.File {
 	t.Helper()
 	f, err := os.Create(filepath.Join(t.TempDir(), "image"))
@@ -51,7 +52,7 @@ func mustOpenFAT(t *testing.T, f *os.File) *FATPartition {
 	return fat
 }
 
-// sampleFiles is a card with files of all kinds.
+// sampleFiles returns files of all kinds for a FAT partition.
 func sampleFiles() map[string][]byte {
 	files := map[string][]byte{
 		"redhen/a/vmlinuz":             bytes.Repeat([]byte("kernel"), 1<<20),
@@ -62,7 +63,7 @@ func sampleFiles() map[string][]byte {
 		"a name of 13c":                []byte("a long name that fills its entry"),
 		"größe.txt":                    []byte("letters"),
 	}
-	for i := range 60 { // more than one cluster of names, and short names that clash
+	for i := range 60 { // more than one cluster of entries, with colliding 8.3 names
 		files[fmt.Sprintf("redhen/a/overlays/some-longer-overlay-name-%02d.dtbo", i)] = fmt.Appendf(nil, "overlay %d", i)
 	}
 	return files
@@ -99,7 +100,7 @@ func TestMakeFAT_RejectsInvalidTrees(t *testing.T) {
 		{"": nil}, {"/etc/passwd": nil}, {"../x": nil}, {"a//b": nil},
 		{"A": []byte("1"), "a": []byte("2")}, {"a": []byte("1"), "a/b": []byte("2")},
 		{"large": make([]byte, MaxFileSize+1)},
-		{"1": make([]byte, MaxFileSize), "2": make([]byte, MaxFileSize)}, // more than there is room
+		{"1": make([]byte, MaxFileSize), "2": make([]byte, MaxFileSize)}, // more than the partition holds
 	} {
 		f, err := os.Create(filepath.Join(t.TempDir(), "fat"))
 		if err != nil {
@@ -112,7 +113,7 @@ func TestMakeFAT_RejectsInvalidTrees(t *testing.T) {
 	}
 }
 
-// checkFAT asks the tool that people would ask.
+// checkFAT checks the FAT partition with the standard tool, fsck.fat.
 func checkFAT(t *testing.T, f *os.File) {
 	t.Helper()
 	if !testtier.Long {
@@ -148,8 +149,7 @@ func TestWriteFile_ReplacesContent(t *testing.T) {
 	checkFAT(t, f)
 }
 
-// Rule: settings of every length are read back as they were written, also where longer ones
-// lay before.
+// Settings of every length are read back unchanged, even if they overwrite longer settings.
 func TestWriteSettingsFile_HandlesEveryLength(t *testing.T) {
 	f := newTestImage(t, map[string][]byte{layout.SettingsFile: bytes.Repeat([]byte("old settings\n"), 1000)})
 	text := bytes.Repeat([]byte("house = \"Hill Farm\"\n"), 205)
@@ -228,7 +228,7 @@ func TestSeedIsPutOnOurCardsOnly(t *testing.T) {
 	}
 }
 
-// patternImage makes an image that is not the same anywhere.
+// patternImage returns an image whose content varies with the offset.
 func patternImage(size int) *bytes.Reader {
 	b := make([]byte, size)
 	for i := range b {
@@ -300,7 +300,7 @@ func TestWriteImage_RejectsTruncatedImage(t *testing.T) {
 	}
 }
 
-// changingImage is an image that is another one when it is read again.
+// changingImage is an image that returns different bytes on every read.
 type changingImage struct{ reads int }
 
 func (l *changingImage) ReadAt(b []byte, _ int64) (int, error) {

@@ -1,5 +1,6 @@
-// Package card makes and fills the FAT of a card, puts a box's settings on it, and
-// writes images to cards and to files, read back byte by byte.
+// Package card creates and populates the FAT boot partition of an SD card, and stores a box's
+// settings on it. It also writes disk images to SD cards and files, and verifies every byte by
+// reading it back.
 package card
 
 import (
@@ -19,17 +20,18 @@ import (
 	"redhen/provision/seed"
 )
 
-// volumeLabel is the name under which a computer shows the card.
+// volumeLabel is the name under which a computer shows the SD card.
 const volumeLabel = "REDHEN"
 
-// MaxFileSize bounds a file on the FAT, in bytes.
+// MaxFileSize is the maximum size of a file on the FAT partition, in bytes.
 const MaxFileSize = 96 << 20
 
-// FATPartition is the FAT32 partition of an image or a card, as MakeFAT made it. One caller at a time.
+// FATPartition is the FAT32 partition of an image or an SD card, as created by [MakeFAT]. It is not
+// safe for concurrent use.
 type FATPartition struct{ fs filesystem.FileSystem }
 
-// OpenFAT opens the FAT of an image or a card. The error is layout.ErrNotRedhenCard for
-// anything else.
+// OpenFAT opens the FAT partition of a redhen image or SD card. For any other disk it returns
+// [layout.ErrNotRedhenCard].
 func OpenFAT(f *os.File) (*FATPartition, error) {
 	if _, err := layout.FindDataPartition(f); err != nil {
 		return nil, err
@@ -42,8 +44,8 @@ func OpenFAT(f *os.File) (*FATPartition, error) {
 	return &FATPartition{fsys}, nil
 }
 
-// WriteFile writes a file, whether it exists or not. Names are as fs.ValidPath wants them;
-// the folder is there, and content is not empty.
+// WriteFile creates or overwrites a file. The name must satisfy [fs.ValidPath], its directory must
+// exist, and content must not be empty.
 func (t *FATPartition) WriteFile(name string, content []byte) error {
 	if !fs.ValidPath(name) || name == "." || len(content) == 0 || len(content) > MaxFileSize {
 		return fmt.Errorf("put %q of %d bytes on FAT: %w", name, len(content), fs.ErrInvalid)
@@ -59,7 +61,8 @@ func (t *FATPartition) WriteFile(name string, content []byte) error {
 	return nil
 }
 
-// ReadFile returns a file. The error is fs.ErrNotExist when there is none.
+// ReadFile returns the content of a file. The error wraps [fs.ErrNotExist] if there is no such
+// file.
 func (t *FATPartition) ReadFile(name string) ([]byte, error) {
 	entries, err := t.fs.ReadDir(path.Dir(name))
 	if err != nil {
@@ -78,8 +81,8 @@ func (t *FATPartition) ReadFile(name string) ([]byte, error) {
 	return nil, fmt.Errorf("get %s from FAT: %w", name, fs.ErrNotExist)
 }
 
-// readExactly returns the size bytes of a file. go-diskfs tells no end of its own: it reads on to the
-// end of the last cluster, where older files have left theirs.
+// readExactly reads exactly size bytes of a file. go-diskfs does not stop at the end of a file. It
+// reads to the end of the last cluster, which may hold data from older files.
 func (t *FATPartition) readExactly(name string, size int64) ([]byte, error) {
 	if size == 0 {
 		return nil, nil
@@ -99,8 +102,8 @@ func (t *FATPartition) readExactly(name string, size int64) ([]byte, error) {
 	return b, nil
 }
 
-// WriteSettings puts settings on the FAT of an image, or of a card that was written, where the
-// box finds them at its start, and reads them back.
+// WriteSettings writes a box's settings to the FAT partition of an image or a flashed SD card,
+// where the box finds them when it boots. It verifies the settings by reading them back.
 func WriteSettings(f *os.File, s seed.Seed) error { return writeSettingsFile(f, seed.EncodeTOML(s)) }
 
 func writeSettingsFile(f *os.File, want []byte) error {
@@ -115,7 +118,7 @@ func writeSettingsFile(f *os.File, want []byte) error {
 		return fmt.Errorf("put settings on the card: %w", err)
 	}
 	dropPageCache(f)
-	if t, err = OpenFAT(f); err != nil { // from the card, and not from what was in memory
+	if t, err = OpenFAT(f); err != nil { // reopen, to read from the card and not from memory
 		return err
 	}
 	got, err := t.ReadFile(layout.SettingsFile)

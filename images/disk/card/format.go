@@ -15,10 +15,11 @@ import (
 	"redhen/images/layout"
 )
 
-// The FAT32 that MakeFAT makes (Microsoft, FAT32 File System Specification 1.03).
+// Parameters of the file system that [MakeFAT] creates (Microsoft, FAT32 File System Specification
+// 1.03).
 const (
-	clusterSize           = 2048 // so small that even 192 MiB are 65,525 clusters or more: fewer would be FAT16
-	reservedSectors       = 32   // sectors before the first table
+	clusterSize           = 2048 // small enough that 192 MiB have at least 65,525 clusters; fewer would mean FAT16
+	reservedSectors       = 32   // sectors before the first allocation table
 	rootCluster           = 2
 	endOfChain            = 0x0fffffff
 	dirEntrySize          = 32
@@ -26,12 +27,13 @@ const (
 	attrArchive           = 0x20
 	attrVolumeLabel       = 0x08
 	attrLongName          = 0x0f
-	longNameCharsPerEntry = 13 // of a long name, in each entry
+	longNameCharsPerEntry = 13 // characters of a long name per directory entry
 )
 
-// MakeFAT makes a FAT32 with the files, by name, and nothing else. The same files and
-// time make the same bytes; file after file lies in one piece. Names are as
-// fs.ValidPath wants them, and no two may differ by case alone.
+// MakeFAT creates a FAT32 file system in the extent x that contains exactly the given files, keyed
+// by path. The same files and timestamp always produce the same bytes. The files are stored
+// contiguously, one after another. Paths must satisfy [fs.ValidPath], and no two may differ only in
+// case.
 func MakeFAT(w io.WriterAt, x layout.Extent, files map[string][]byte, at time.Time) error {
 	m := &fatWriter{w: w, extent: x, modTime: at, allocTable: []uint32{0x0ffffff8, endOfChain}}
 	perTable := (x.Size/clusterSize + 2) * 4
@@ -56,14 +58,14 @@ func MakeFAT(w io.WriterAt, x layout.Extent, files map[string][]byte, at time.Ti
 	return nil
 }
 
-// fileNode is a folder or, without entries, a file.
+// fileNode is a directory or a file in the tree that is written to the FAT partition.
 type fileNode struct {
 	name         string
 	shortName    [11]byte
-	content      []byte // of a file
+	content      []byte // only for a file
 	isFile       bool
 	children     []*fileNode
-	firstCluster uint32 // the first; 0 for an empty file
+	firstCluster uint32 // 0 for an empty file
 }
 
 func (d *fileNode) addFile(name string, content []byte) error {
@@ -87,8 +89,8 @@ func (d *fileNode) addFile(name string, content []byte) error {
 	return nil
 }
 
-// uniqueShortName returns the name that old firmware sees: the name itself in capitals
-// where it is short enough, and else its beginning and a number.
+// uniqueShortName returns the 8.3 name that old firmware sees. This is the name in upper case if it
+// fits, and otherwise its beginning followed by a number.
 func (d *fileNode) uniqueShortName(name string) [11]byte {
 	base, ext := name, ""
 	if i := strings.LastIndexByte(name, '.'); i > 0 {
@@ -125,7 +127,7 @@ func (d *fileNode) hasShortName(short [11]byte) bool {
 	return slices.ContainsFunc(d.children, func(e *fileNode) bool { return e.shortName == short })
 }
 
-// fitsShortName reports whether the short name says all.
+// fitsShortName reports whether the 8.3 name equals the full name, so that no long name is needed.
 func (d *fileNode) fitsShortName() bool {
 	base, ext := strings.TrimRight(string(d.shortName[:8]), " "), strings.TrimRight(string(d.shortName[8:]), " ")
 	if ext != "" {
@@ -134,18 +136,18 @@ func (d *fileNode) fitsShortName() bool {
 	return base == d.name
 }
 
-// fatWriter writes one FAT.
+// fatWriter writes one FAT32 file system.
 type fatWriter struct {
 	w            io.WriterAt
 	extent       layout.Extent
 	modTime      time.Time
-	allocTable   []uint32 // one number for each cluster handed out
+	allocTable   []uint32 // one entry for each allocated cluster
 	tableSectors int64
-	dataOffset   int64 // where cluster 2 begins
+	dataOffset   int64 // offset of cluster 2 in the partition
 	clusterCount int64
 }
 
-// allocateChain hands out clusters in one piece for size bytes.
+// allocateChain allocates a contiguous cluster chain for size bytes and returns its first cluster.
 func (m *fatWriter) allocateChain(size int) (first uint32, err error) {
 	n := (size + clusterSize - 1) / clusterSize
 	if int64(len(m.allocTable)+n) > m.clusterCount+2 {
@@ -167,7 +169,7 @@ func (m *fatWriter) writeAtCluster(b []byte, cluster uint32) error {
 	return err
 }
 
-// writeDir writes a folder and all below it; parent is nil for the root.
+// writeDir writes a directory and everything below it. For the root, parent is nil.
 func (m *fatWriter) writeDir(d, parent *fileNode) (err error) {
 	size := 2 * dirEntrySize
 	for _, e := range d.children {
@@ -199,8 +201,9 @@ func (m *fatWriter) writeDir(d, parent *fileNode) (err error) {
 	return m.writeAtCluster(append(b, make([]byte, paddedSize-len(b))...), d.firstCluster)
 }
 
-// leadingDirEntries is what a folder begins with: the label in the root, and elsewhere itself
-// and its parent, which is 0 where that is the root.
+// leadingDirEntries returns the entries that a directory starts with. For the root, this is the
+// volume label. For other directories, these are "." and "..", where ".." has cluster 0 if the
+// parent is the root.
 func (m *fatWriter) leadingDirEntries(d, parent *fileNode) []byte {
 	if parent == nil {
 		return m.encodeDirEntry(padShortName(volumeLabel, ""), attrVolumeLabel, 0, 0)
@@ -237,7 +240,7 @@ func (m *fatWriter) encodeDirEntry(short [11]byte, attr byte, cluster uint32, si
 	return b
 }
 
-// longNameEntries returns the entries of the long name, the last part first.
+// longNameEntries returns the directory entries that hold the long name, with the last part first.
 func (d *fileNode) longNameEntries() (all [][]byte) {
 	if d.fitsShortName() {
 		return nil
@@ -252,7 +255,7 @@ func (d *fileNode) longNameEntries() (all [][]byte) {
 		u = append(u, 0xffff)
 	}
 	if full := len(u) - longNameCharsPerEntry; u[full] == 0 && (full == 0 || len(utf16.Encode([]rune(d.name))) == full) {
-		u = u[:full] // a name that fills its entries has no end mark
+		u = u[:full] // a name that exactly fills its entries has no terminator
 	}
 	n := len(u) / longNameCharsPerEntry
 	for i := n; i >= 1; i-- {
@@ -269,7 +272,7 @@ func (d *fileNode) longNameEntries() (all [][]byte) {
 	return all
 }
 
-// longNameCharOffset is where the j-th letter of a long name's part is in its entry.
+// longNameCharOffset returns the offset of the j-th character within a long name entry.
 func longNameCharOffset(j int) int {
 	switch {
 	case j < 5:
@@ -293,7 +296,8 @@ func (m *fatWriter) writeAllocTables() error {
 	return nil
 }
 
-// writeBootSectors writes the boot sector and the summary of free room, and their copies.
+// writeBootSectors writes the boot sector, the FSInfo sector with the free space summary, and the
+// backup copies of both.
 func (m *fatWriter) writeBootSectors() error {
 	put16, put32 := binary.LittleEndian.PutUint16, binary.LittleEndian.PutUint32
 	b := make([]byte, reservedSectors*layout.SectorSize)
@@ -301,7 +305,7 @@ func (m *fatWriter) writeBootSectors() error {
 	put16(b[11:], layout.SectorSize)
 	b[13] = clusterSize / layout.SectorSize
 	put16(b[14:], reservedSectors)
-	b[16], b[21] = 2, 0xf8 // tables, a disk
+	b[16], b[21] = 2, 0xf8 // two allocation tables; media type of a fixed disk
 	put16(b[24:], 63)
 	put16(b[26:], 255)
 	put32(b[28:], uint32(m.extent.Start/layout.SectorSize))
@@ -317,7 +321,7 @@ func (m *fatWriter) writeBootSectors() error {
 	s := b[layout.SectorSize:]
 	put32(s, 0x41615252)
 	put32(s[484:], 0x61417272)
-	put32(s[488:], 0xffffffff) // free clusters: not known; who adds a file later need not count
+	put32(s[488:], 0xffffffff) // free cluster count: unknown, so later writers need not update it
 	put32(s[492:], uint32(len(m.allocTable)))
 	put32(s[508:], 0xaa550000)
 	copy(b[6*layout.SectorSize:], b[:2*layout.SectorSize])

@@ -4,5 +4,5 @@ package card
 
 import "os"
 
-// dropPageCache does nothing: how to read from the card itself is known for Linux only.
+// dropPageCache does nothing. Bypassing the page cache is implemented only for Linux.
 func dropPageCache(*os.File) {}

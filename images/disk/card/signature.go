@@ -12,8 +12,9 @@ import (
 	"redhen/images/layout"
 )
 
-// An image is signed in its own bytes, so that the signature goes wherever the image does. It
-// stands before the first partition, where nothing else is, and is for all bytes but these:
+// The signature of an image is stored inside the image, so that it goes wherever the image goes.
+// The signature block lies in the unused space before the first partition, and the signature covers
+// all bytes outside that block. The block contains:
 //
 //	"redhen image 1\n", the public key, an Ed25519 signature of signingContext and the SHA-256 of the rest
 const (
@@ -22,7 +23,7 @@ const (
 	signingContext     = "redhen image file\x00"
 )
 
-// The errors of Signer.
+// Errors returned by [VerifySignature].
 var (
 	ErrUnsigned             = errors.New("nobody signed the image")
 	ErrModifiedAfterSigning = errors.New("the image was changed after it was signed")
@@ -32,7 +33,7 @@ func signatureBlockOffset() int64 {
 	return layout.PartitionExtent(layout.BootPartition).Start - signatureBlockSize
 }
 
-// SignImage signs an image of size bytes.
+// SignImage signs an image of size bytes and writes the signature into it.
 func SignImage(image interface {
 	io.ReaderAt
 	io.WriterAt
@@ -48,7 +49,8 @@ func SignImage(image interface {
 	return nil
 }
 
-// VerifySignature returns whose key signed an image of size bytes. It reads all of it, if anybody did.
+// VerifySignature verifies the signature of an image of size bytes and returns the public key that
+// signed it. It reads the whole image unless the image is unsigned.
 func VerifySignature(ctx context.Context, image io.ReaderAt, size int64) (ed25519.PublicKey, error) {
 	var block [signatureBlockSize]byte
 	if _, err := image.ReadAt(block[:], signatureBlockOffset()); err != nil {
@@ -70,7 +72,8 @@ func VerifySignature(ctx context.Context, image io.ReaderAt, size int64) (ed2551
 	return key, nil
 }
 
-// messageToSign is what is signed.
+// messageToSign returns the message that is signed: signingContext followed by the SHA-256 hash of
+// the image without its signature block.
 func messageToSign(ctx context.Context, image io.ReaderAt, size int64) ([]byte, error) {
 	h := sha256.New()
 	for _, part := range []layout.Extent{{Start: 0, Size: signatureBlockOffset()}, {Start: signatureBlockOffset() + signatureBlockSize, Size: size - signatureBlockOffset() - signatureBlockSize}} {

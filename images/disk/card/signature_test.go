@@ -9,9 +9,9 @@ import (
 	"testing"
 )
 
-// Rule: a signed image is as it was signed, to the last byte.
+// A change to any byte of a signed image is detected.
 func TestVerifySignature_DetectsSingleByteChange(t *testing.T) {
-	const size = 5 << 20 // what an image begins with
+	const size = 5 << 20 // only the beginning of a real image
 	f, err := os.Create(filepath.Join(t.TempDir(), "image"))
 	if err != nil {
 		t.Fatal(err)

@@ -9,31 +9,32 @@ import (
 	"os"
 )
 
-// ErrReadBackMismatch says that a card gives back other bytes than were written to it.
+// ErrReadBackMismatch means that the bytes read back from an SD card differ from those that were
+// written.
 var ErrReadBackMismatch = errors.New("the card gives back other bytes than were written")
 
-// ErrCardTooSmall says that an image is larger than the card.
+// ErrCardTooSmall means that an image is larger than the SD card.
 var ErrCardTooSmall = errors.New("the card is too small")
 
-// WriteStage is what Write does at the moment.
+// WriteStage is the step that [WriteImage] is currently performing.
 type WriteStage string
 
-// The stages, one after the other.
+// The stages of [WriteImage], in order.
 const (
 	StageWriting   WriteStage = "writing"
 	StageVerifying WriteStage = "reading back"
 )
 
-// ProgressFunc is told how far Write is, in bytes; nil is told nothing.
+// ProgressFunc receives the progress of [WriteImage], in bytes. It may be nil.
 type ProgressFunc func(stage WriteStage, done, size int64)
 
-// ioBlockSize is read and written at once: what a card takes well.
+// ioBlockSize is how many bytes are read and written at a time. SD cards handle this size well.
 const ioBlockSize = 4 << 20
 
-// WriteImage writes an image of size bytes over what is on target, from its start, and
-// reads all of it back. Where target is a plain file it becomes as long as the image.
-// With an error target holds nothing that starts. The first bytes are written last, so
-// that a card that was pulled too early is no card of ours.
+// WriteImage writes an image of size bytes to the start of target, and verifies it by reading all
+// of it back. If target is a regular file, it is resized to the size of the image. If writing stops
+// partway, target is not bootable. The first bytes are written last, so that an SD card that is
+// removed too early is not recognized as a redhen card.
 func WriteImage(ctx context.Context, target *os.File, image io.ReaderAt, size int64, progress ProgressFunc) error {
 	if progress == nil {
 		progress = func(WriteStage, int64, int64) {}
@@ -50,7 +51,7 @@ func WriteImage(ctx context.Context, target *os.File, image io.ReaderAt, size in
 	}
 	sparse, zeros := st.Mode().IsRegular(), make([]byte, ioBlockSize)
 	err = forEachBlock(ctx, image, ioBlockSize, size, func(b []byte, offset int64) error {
-		if !sparse || !bytes.Equal(b, zeros[:len(b)]) { // those are there already
+		if !sparse || !bytes.Equal(b, zeros[:len(b)]) { // a truncated file already reads as zeros
 			if _, err := target.WriteAt(b, offset); err != nil {
 				return err
 			}
@@ -73,7 +74,8 @@ func WriteImage(ctx context.Context, target *os.File, image io.ReaderAt, size in
 	return verifyReadBack(ctx, target, image, size, progress)
 }
 
-// ensureCapacity makes a plain file fit, and asks a device.
+// ensureCapacity resizes a regular file to size bytes. For a device, it checks that the device is
+// large enough.
 func ensureCapacity(target *os.File, size int64) error {
 	st, err := target.Stat()
 	if err != nil {
@@ -95,7 +97,7 @@ func ensureCapacity(target *os.File, size int64) error {
 	return nil
 }
 
-// verifyReadBack compares what the card holds with the image.
+// verifyReadBack compares the content of target with the image.
 func verifyReadBack(ctx context.Context, target *os.File, image io.ReaderAt, size int64, progress ProgressFunc) error {
 	dropPageCache(target)
 	got := make([]byte, ioBlockSize)
@@ -115,7 +117,8 @@ func verifyReadBack(ctx context.Context, target *os.File, image io.ReaderAt, siz
 	return nil
 }
 
-// forEachBlock hands on what image has between two bytes.
+// forEachBlock reads the bytes of image between the offsets from and to, and calls fn with each
+// block.
 func forEachBlock(ctx context.Context, image io.ReaderAt, from, to int64, fn func(b []byte, offset int64) error) error {
 	buf := make([]byte, ioBlockSize)
 	for offset := from; offset < to; offset += ioBlockSize {

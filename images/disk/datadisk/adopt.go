@@ -12,20 +12,22 @@ import (
 	"redhen/images/layout"
 )
 
-// adoptableDisk is a data disk of another card, or another card itself.
+// adoptableDisk is a disk with the data of a box that ran from another SD card. It is either that
+// box's data disk or its SD card.
 type adoptableDisk struct {
 	Candidate
-	partitionID string // as Assignment.PartitionID
+	partitionID string // as in Assignment.PartitionID
 }
 
-// partitionContents is what was seen on a partition.
+// partitionContents is the result of inspecting a partition.
 type partitionContents struct {
-	hasBoxState bool // the state of a box that is in a circle
+	hasBoxState bool // the partition has the state of a box that is in a circle
 	lastUsed    time.Time
 	usedBytes   int64
 }
 
-// AdoptableDisks are the disks and cards with the data of a box that ran from another card.
+// AdoptableDisks returns the disks and SD cards that hold the data of a box that ran from another
+// SD card.
 func (b *Manager) AdoptableDisks() (all []Candidate) {
 	for _, o := range b.scanAdoptableDisks() {
 		all = append(all, o.Candidate)
@@ -33,9 +35,10 @@ func (b *Manager) AdoptableDisks() (all []Candidate) {
 	return all
 }
 
-// AdoptDisk orders that the box is, from the next start, the one whose data a disk has. Nothing
-// on the disk is erased; what the card has is removed then, so this is for a box that
-// belongs to nobody yet. An error is a *flash.RefusedError, or the card does not work.
+// AdoptDisk arranges for this box to continue, from the next boot on, as the box whose data is on
+// the given disk. Nothing on the disk is erased. The data on the current SD card is deleted at that
+// boot, so this method is meant for an unclaimed box. An error is either a *[flash.RefusedError] or
+// means that the SD card does not work.
 func (b *Manager) AdoptDisk(device string) (Candidate, error) {
 	if !b.assignMu.TryLock() {
 		return Candidate{}, newRefusal(CodeBusy, nil, "A disk is being made ready already. Nothing else was changed. Wait until that is done.")
@@ -53,7 +56,7 @@ func (b *Manager) scanAdoptableDisks() (all []adoptableDisk) {
 	if _, ok, err := ReadAssignment(b.CardDataDir); ok || err != nil {
 		return nil
 	}
-	b.inspectMu.Lock() // a disk that is looked into is in use
+	b.inspectMu.Lock() // a disk counts as in use while it is inspected
 	defer b.inspectMu.Unlock()
 	seen := map[string]partitionContents{}
 	for _, p := range unusedDataPartitions(b.RootFS, orDefault(b.DevDir, "/dev")) {
@@ -70,8 +73,9 @@ func (b *Manager) scanAdoptableDisks() (all []adoptableDisk) {
 	return all
 }
 
-// inspectPartition tells what a partition has. One that cannot be read may have a box: it is offered,
-// and the start that tries it says what is wrong.
+// inspectPartition reports what a partition contains. A partition that cannot be read may still
+// hold a box, so it is offered for adoption. The boot that tries to use it then reports what is
+// wrong.
 func (b *Manager) inspectPartition(device string) partitionContents {
 	withMounted := b.WithMountedPartition
 	if withMounted == nil {
@@ -80,14 +84,14 @@ func (b *Manager) inspectPartition(device string) partitionContents {
 	c := partitionContents{hasBoxState: true}
 	_ = withMounted(device, func(dir string) {
 		state := filepath.Join(dir, layout.DataDiskStateDir)
-		use, _ := disk.UsageOf(dir) // zero: not known
+		use, _ := disk.UsageOf(dir) // zero means unknown
 		c = partitionContents{checkHasBoxData(dir) == nil, LastUsed(state), use.Used}
 	})
 	return c
 }
 
-// withReadOnlyMount shows the files of a partition, for reading. The kernel finishes first what a power
-// cut left in its journal, as any start would.
+// withReadOnlyMount mounts a partition read-only and calls inspect with the mount point. The kernel
+// first replays whatever a power cut left in the ext4 journal, as it would at any boot.
 func withReadOnlyMount(device string, inspect func(dir string)) error {
 	dir, err := os.MkdirTemp("", "redhen-disk-")
 	if err != nil {

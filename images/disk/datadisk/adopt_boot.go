@@ -14,19 +14,21 @@ import (
 	"redhen/provision/statedir"
 )
 
-// What is known here of a state directory.
+// The files of a state directory that this package knows about.
 const (
 	settingsFileName = statedir.SeedConfigFile
-	replicaFilesGlob = statedir.ShardsDir + "/*" + statedir.SuffixDB // a box has some once it is in a circle
-	raftLogFilesGlob = statedir.RaftLogDir + "/*"                    // written at every change
+	replicaFilesGlob = statedir.ShardsDir + "/*" + statedir.SuffixDB // a box has such files once it is in a circle
+	raftLogFilesGlob = statedir.RaftLogDir + "/*"                    // written on every change
 )
 
-// adoptedMarkerSuffix ends the name of a file beside a state directory that a new card went on with.
+// adoptedMarkerSuffix is the suffix of a marker file next to a state directory. The marker says
+// that a box with a new SD card has adopted the directory.
 const adoptedMarkerSuffix = ".taken-up"
 
-// CompleteAdoption has the data that was found on a disk count, and nothing on the card any more but
-// its way into the Wi-Fi; card and found are where both are mounted. It refuses when the disk
-// has no box, or the card has got one of its own since the order.
+// CompleteAdoption makes the data that was found on a disk the box's data, and makes everything on
+// the SD card obsolete except its Wi-Fi settings. card and diskDir are the mount points of the two.
+// CompleteAdoption fails if the disk holds no box, or if the box on the SD card has joined a circle
+// since the assignment was written.
 func (o Assignment) CompleteAdoption(card, diskDir string) (Assignment, error) {
 	cardState, state := filepath.Join(card, layout.DataDiskStateDir), filepath.Join(diskDir, layout.DataDiskStateDir)
 	if err := checkHasBoxData(diskDir); err != nil {
@@ -48,9 +50,10 @@ func (o Assignment) CompleteAdoption(card, diskDir string) (Assignment, error) {
 	return completed, nil
 }
 
-// checkHasBoxData says why what is mounted at dir is not the data of a box; nil: it is.
+// checkHasBoxData returns nil if the partition mounted at dir holds the data of a box, and
+// otherwise an error that says why not.
 func checkHasBoxData(dir string) error {
-	if o, _, _ := ReadAssignment(dir); o.MoveComplete { // what is left here is old, and must never run
+	if o, _, _ := ReadAssignment(dir); o.MoveComplete { // any state left here is outdated and must never run
 		return fmt.Errorf("the data of that card has moved to “%s”", o.DiskName)
 	}
 	if !isInCircle(filepath.Join(dir, layout.DataDiskStateDir)) {
@@ -59,17 +62,19 @@ func checkHasBoxData(dir string) error {
 	return nil
 }
 
-// isInCircle reports whether a state directory is that of a box in a circle, be it one that has lost its key or its states.
+// isInCircle reports whether a state directory belongs to a box that is in a circle, even if the
+// box has lost its key or its replicas.
 func isInCircle(state string) bool {
-	replicaFiles, _ := fs.Glob(os.DirFS(state), replicaFilesGlob) // fails for a bad pattern alone
+	replicaFiles, _ := fs.Glob(os.DirFS(state), replicaFilesGlob) // fails only for a malformed pattern
 	_, err := os.Stat(filepath.Join(state, statedir.MembersFile))
 	return len(replicaFiles) > 0 || err == nil
 }
 
-// copyWifiSettings keeps a box on the network by which somebody reached it just now: the old board
-// may have had a cable, or another home.
+// copyWifiSettings copies the Wi-Fi settings, so that the box stays on the network through which
+// the user has just reached it. The old board may have used a cable, or may have been in another
+// home.
 func copyWifiSettings(from, to seed.Store) error {
-	fresh, _ := seed.Load(from) // of damaged settings, what can be read
+	fresh, _ := seed.Load(from) // if the settings are damaged, use what is readable
 	if len(fresh.Wifi) == 0 {
 		return nil
 	}
@@ -77,11 +82,13 @@ func copyWifiSettings(from, to seed.Store) error {
 	return seed.Save(to, seed.Seed{Wifi: fresh.Wifi, Country: fresh.Country}.MergeOver(old))
 }
 
-// LastUsed is when the box of a state directory last noted a change; zero: never.
+// LastUsed returns when the box with the given state directory last recorded a change, or the zero
+// time if it never did.
 func LastUsed(state string) (last time.Time) {
 	dir := os.DirFS(state)
-	names, _ := fs.Glob(dir, raftLogFilesGlob) // fails for a bad pattern alone
-	// After a power cut the logs of a card may bear an earlier time.
+	names, _ := fs.Glob(dir, raftLogFilesGlob) // fails only for a malformed pattern
+	// After a power cut, the logs on an SD card may have an earlier modification time, so the
+	// uptime file is checked too.
 	for _, name := range append(names, statedir.UptimeFile) {
 		if st, err := fs.Stat(dir, name); err == nil && st.ModTime().After(last) {
 			last = st.ModTime()

@@ -28,7 +28,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// fakeDisk is a disk or a card: its bytes, and a folder for what its data partition has.
+// fakeDisk is a simulated disk or SD card. It consists of an image file with the raw bytes, and a
+// directory with the files of the data partition.
 type fakeDisk struct {
 	imagePath, dataDir string
 	partitionNumber    int
@@ -67,7 +68,7 @@ func newSDCard(t *testing.T, booted bool) fakeDisk {
 
 var marchDate = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// writeStateFiles puts files into the state directory of a data partition.
+// writeStateFiles creates files in the state directory of a data partition.
 func writeStateFiles(t *testing.T, dir string, at time.Time, names ...string) {
 	t.Helper()
 	for _, name := range names {
@@ -78,14 +79,15 @@ func writeStateFiles(t *testing.T, dir string, at time.Time, names ...string) {
 	}
 }
 
-// withBoxState has a box of a circle keep its data there, until some day.
+// withBoxState adds the state of a box that was in a circle and was last used at the given time.
 func (m fakeDisk) withBoxState(t *testing.T, until time.Time) fakeDisk {
 	t.Helper()
 	writeStateFiles(t, m.dataDir, until, statedir.KeyFile, "shards/0000000000000001-1.db", "raftlog/00000001.seg")
 	return m
 }
 
-// newManagerWithDisks is a box with a fresh card, and these disks by the kernel's names.
+// newManagerWithDisks returns a Manager for a box with a new SD card and the given disks, keyed by
+// kernel device name.
 func newManagerWithDisks(t *testing.T, disks map[string]fakeDisk) *Manager {
 	t.Helper()
 	root, files := fstest.MapFS{"proc/self/mountinfo": {}}, map[string]string{}
@@ -125,7 +127,7 @@ func TestAdoptableDisks_ListsOnlyDisksWithBoxData(t *testing.T) {
 	}
 }
 
-// Rule: what was chosen is found again under any name, and no other is taken for it.
+// The adopted disk is found again under any device name, and no other disk is mistaken for it.
 func TestAdoptDisk_IsFoundOnAnotherBoard(t *testing.T) {
 	for kind, pair := range map[string][2]fakeDisk{"disks": {newDataDisk(t), newDataDisk(t)}, "cards": {newSDCard(t, true), newSDCard(t, true)}} {
 		other, chosen := pair[0].withBoxState(t, marchDate), pair[1].withBoxState(t, marchDate)
@@ -150,7 +152,7 @@ func TestAdoptDisk_IsFoundOnAnotherBoard(t *testing.T) {
 	}
 }
 
-// Rule: the card stops counting only when it has no box, and the disk has one.
+// The data on the SD card becomes obsolete only if the SD card has no box and the disk has one.
 func TestCompleteAdoption_NeverDiscardsBoxData(t *testing.T) {
 	o := Assignment{PartitionID: newGUID(), DiskName: "the disk", AdoptExisting: true}
 	old, own := newDataDisk(t).withBoxState(t, marchDate).dataDir, newDataDisk(t).withBoxState(t, marchDate).dataDir
@@ -165,7 +167,7 @@ func TestCompleteAdoption_NeverDiscardsBoxData(t *testing.T) {
 	if now, _, _ := ReadAssignment(card); err != nil || now != taken || now != (Assignment{PartitionID: o.PartitionID, DiskName: o.DiskName, MoveComplete: true}) {
 		t.Errorf("%+v, %v", now, err)
 	}
-	// The old card is back. It died before it had noted that its move was done.
+	// The old SD card is back. It failed before it recorded that its move was complete.
 	writeStateFiles(t, old, marchDate, "chunks/new")
 	before := snapshotDir(t, old)
 	if err := CopyDir(filepath.Join(own, layout.DataDiskStateDir), filepath.Join(old, layout.DataDiskStateDir), func(int64) {}); err == nil || !cmp.Equal(before, snapshotDir(t, old)) {
@@ -189,7 +191,7 @@ func TestCompleteAdoption_KeepsWifiOfNewCard(t *testing.T) {
 	}
 }
 
-// Rule: the disk of a box that is damaged is not taken for one without a box.
+// The disk of a damaged box is not mistaken for a disk without a box.
 func TestCheckHasBoxData_AcceptsDamagedBox(t *testing.T) {
 	for _, left := range []string{"shards/0000000000000001-1.db", statedir.MembersFile} {
 		disk := t.TempDir()

@@ -1,6 +1,9 @@
-// Package datadisk has a box keep its data on a disk that lasts longer than its card:
-// it judges and prepares the disk, moves there what the card holds, and finds the disk
-// again at every start. A disk is erased only after its name was typed.
+// Package datadisk lets a box store its data on a disk that lasts longer than its SD card. It
+// checks and formats the disk, moves the data there from the SD card, and finds the disk again at
+// every boot. A disk is erased only after the user has typed its name.
+//
+// A box with a new SD card can also adopt the data disk or the old SD card of another box, and then
+// continues as that box.
 package datadisk
 
 import (
@@ -22,19 +25,20 @@ import (
 	"redhen/provision/atomicfile"
 )
 
-// Assignment says, on the card, which disk has the data of the box, or is to have it after
-// the next start.
+// Assignment is a state file on the SD card. It says which disk holds the box's data, or will hold
+// it after the next boot.
 type Assignment struct {
-	// PartitionID is the GUID of the partition; of another card's, which are all alike, that of its
-	// file system.
+	// PartitionID is the GUID of the partition. All redhen SD cards have the same partition GUIDs,
+	// so for another SD card it is the UUID of the file system instead.
 	PartitionID string `json:"part"`
 	DiskName    string `json:"words"` // the name of the disk
-	// MoveComplete says that the data is on the disk, and nothing of it on the card any more counts.
+	// MoveComplete is true once the data is on the disk. Any data left on the SD card is then
+	// obsolete.
 	MoveComplete bool `json:"moved,omitempty"`
-	// AdoptExisting says that the disk has the data of another card's box, which this one goes on
-	// with: nothing moves there.
+	// AdoptExisting is true if the disk holds the data of a box that ran from another SD card, and
+	// this box is to continue with that data. Nothing is copied to the disk.
 	AdoptExisting bool `json:"found,omitempty"`
-	// FailureReason says why the data did not move: it is on the card as before.
+	// FailureReason is the reason why the move failed. The data is then still on the SD card.
 	FailureReason string `json:"failed,omitempty"`
 }
 
@@ -43,8 +47,8 @@ const (
 	maxAssignmentSize  = 4 << 10 // bytes
 )
 
-// ReadAssignment returns the order in the data folder of a card, false when there is none. With an
-// error nobody knows where the data is.
+// ReadAssignment returns the assignment in the data directory of an SD card, or false if there is
+// none. After an error, the location of the data is unknown.
 func ReadAssignment(dir string) (o Assignment, ok bool, err error) {
 	b, err := atomicfile.Read(filepath.Join(dir, assignmentFileName), maxAssignmentSize)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -62,7 +66,7 @@ func ReadAssignment(dir string) (o Assignment, ok bool, err error) {
 	return o, true, nil
 }
 
-// Write leaves the order in the data folder of a card.
+// Write stores the assignment in the data directory of an SD card.
 func (o Assignment) Write(dir string) error {
 	b, err := json.Marshal(o)
 	if err != nil {
@@ -71,40 +75,43 @@ func (o Assignment) Write(dir string) error {
 	return atomicfile.Replace(filepath.Join(dir, assignmentFileName), append(b, '\n'))
 }
 
-// RemoveAssignment takes an order back. The data stays on the card.
+// RemoveAssignment deletes the assignment. The data stays on the SD card.
 func RemoveAssignment(dir string) error { return os.Remove(filepath.Join(dir, assignmentFileName)) }
 
-// Candidate is a disk that could keep the data of a box.
+// Candidate is a disk that could hold the data of a box.
 type Candidate struct {
-	Device      string // "/dev/sda"
-	Name        string // is typed to have it erased
+	Device      string // such as "/dev/sda"
+	Name        string // the user types this to confirm erasing the disk
 	Description string // for the command line: "USB disk Extreme 55AE, 931.5 GiB"
 	Size        int64  // bytes
-	// HasDataPartition says that the disk has a partition for the data of a box: it may hold files that
-	// are nowhere else.
+	// HasDataPartition is true if the disk has a redhen data partition. Such a disk may hold files
+	// that exist nowhere else.
 	HasDataPartition bool
-	// LastUsed and Kept tell disks apart that Found lists: when their box last noted a change, and
-	// how many bytes they hold. Zero: not known.
+	// LastUsed and UsedBytes help the user tell apart the disks that [Manager.AdoptableDisks]
+	// lists. They are the time at which the disk's box last recorded a change, and the amount of
+	// data on the disk. They are zero if unknown.
 	LastUsed  time.Time
 	UsedBytes int64
 }
 
-// Manager is a running box that keeps its data on its card, or on a disk already.
+// Manager lists and selects data disks for a running box. The box's data may be on its SD card or
+// already on a disk.
 type Manager struct {
-	RootFS      fs.FS  // rooted at /: tells of disks and mounts
-	DevDir      string // where devices are; empty: /dev
-	CardDataDir string // data folder of the card
-	StateDir    string // state directory, on the card or the disk
-	// WithMountedPartition shows the files of a partition; nil: it is mounted for that time.
+	RootFS      fs.FS  // rooted at /; provides information on disks and mounts
+	DevDir      string // directory of the device files; "" means /dev
+	CardDataDir string // data directory of the SD card
+	StateDir    string // state directory, on the SD card or on the disk
+	// WithMountedPartition calls inspect with a directory that shows the files of a partition. If
+	// it is nil, the partition is mounted for the duration of the call.
 	WithMountedPartition func(device string, findCandidate func(dir string)) error
 
-	assignMu sync.Mutex // held while a disk is prepared
+	assignMu sync.Mutex // held while a disk is being formatted or adopted
 
-	inspectMu     sync.Mutex                   // guards seen
-	contentsCache map[string]partitionContents // of the partitions that are plugged in
+	inspectMu     sync.Mutex                   // guards contentsCache
+	contentsCache map[string]partitionContents // for the partitions that are plugged in
 }
 
-// Candidates are the disks that could take the data, best first.
+// Candidates returns the disks that could take the data, sorted by device name.
 func (b *Manager) Candidates() (all []Candidate) {
 	for _, d := range disk.List(b.RootFS) {
 		if t, err := b.checkSuitable("/dev/"+d.Name, d); err == nil {
@@ -114,9 +121,10 @@ func (b *Manager) Candidates() (all []Candidate) {
 	return all
 }
 
-// FormatAndAssign erases a disk and orders that the data goes there at the next start, when
-// typed is the disk's name. That takes minutes, in which the box serves. An error is a
-// *flash.RefusedError, or the disk does not work; what the box keeps is where it was.
+// FormatAndAssign erases a disk and schedules the move of the data to it for the next boot,
+// provided that typed is the name of the disk. Formatting takes minutes, during which the box keeps
+// serving. An error is either a *[flash.RefusedError] or means that the disk does not work. In both
+// cases the box's data stays where it was.
 func (b *Manager) FormatAndAssign(ctx context.Context, device, typed string) (Candidate, error) {
 	if !b.assignMu.TryLock() {
 		return Candidate{}, newRefusal(CodeBusy, nil, "A disk is being made ready already. Nothing else was changed. Wait until that is done.")
@@ -133,17 +141,19 @@ func (b *Manager) FormatAndAssign(ctx context.Context, device, typed string) (Ca
 	if err != nil {
 		return t, fmt.Errorf("make disk ready: %w", err)
 	}
-	if err := ctx.Err(); err != nil { // nobody waits for it any more
+	if err := ctx.Err(); err != nil { // the caller has stopped waiting
 		return t, err
 	}
 	return t, Assignment{PartitionID: part, DiskName: t.Name}.Write(b.CardDataDir)
 }
 
-// MatchesName reports whether somebody typed the name of the disk.
+// MatchesName reports whether typed is the name of the disk, ignoring case and extra white space.
 func (t Candidate) MatchesName(typed string) bool {
 	return strings.EqualFold(strings.Join(strings.Fields(typed), " "), strings.Join(strings.Fields(t.Name), " "))
 }
 
+// findCandidate returns the candidate for a device. It fails if the box already has a data disk
+// assigned, or if the disk is missing or unsuitable.
 func (b *Manager) findCandidate(device string) (Candidate, error) {
 	if o, ok, err := ReadAssignment(b.CardDataDir); err != nil || ok {
 		return Candidate{}, newRefusal(CodeAlreadyAssigned, []any{"disk", o.DiskName}, "This box keeps what it has on %s already, or is about to. Nothing was changed. To change that disk for another one, let a new box take the place of this one.", orDefault(o.DiskName, "a disk"))
@@ -156,7 +166,8 @@ func (b *Manager) findCandidate(device string) (Candidate, error) {
 	return Candidate{}, newRefusal(CodeDiskNotFound, []any{"device", device}, "There is no disk %s. Nothing was changed. Is it plugged in?", device)
 }
 
-// checkSuitable refuses a disk that is no better than the card, or too small for what is kept.
+// checkSuitable rejects a disk that is no better than the SD card or is too small for the box's
+// data.
 func (b *Manager) checkSuitable(device string, d disk.Disk) (Candidate, error) {
 	description := flash.DescribeDisk(d)
 	if where, ok := flash.FindDiskUse(b.RootFS, d); ok {
@@ -179,33 +190,35 @@ func (b *Manager) checkSuitable(device string, d disk.Disk) (Candidate, error) {
 	return Candidate{Device: device, Name: displayName(d), Description: description, Size: d.Size, HasDataPartition: hasDataPartition(d)}, nil
 }
 
-// hasDataPartition reports whether a disk has a partition for the data of a box.
+// hasDataPartition reports whether a disk has a redhen data partition.
 func hasDataPartition(d disk.Disk) bool {
 	return slices.ContainsFunc(d.Parts, func(p disk.Partition) bool { return p.Label == layout.DataPartitionLabel })
 }
 
-// displayName is what is typed to have a disk erased, and what people call it.
+// displayName returns the name that the user sees for a disk and must type to have it erased.
 func displayName(d disk.Disk) string { return orDefault(strings.TrimSpace(d.Model), d.Name) }
 
-// minDiskSize is the least of a disk, in bytes: a smaller one is no gain.
+// minDiskSize is the minimum size of a data disk, in bytes. A smaller disk would gain nothing.
 const minDiskSize = 1 << 30
 
-// RefusalCode says why a disk is not taken: Refusal.Code of what Choose returns.
+// RefusalCode says why a disk was rejected. It is the [flash.RefusedError.Code] of an error from
+// [Manager.FormatAndAssign].
 type RefusalCode string
 
-// Why a disk is not taken.
+// Reasons for rejecting a disk. The comments list the keys that the error has in
+// [flash.RefusedError.Details].
 const (
-	CodeBusy                  RefusalCode = "busy"      // another is being made ready
-	CodeNameMismatch          RefusalCode = "misnamed"  // name, typed
-	CodeAlreadyAssigned       RefusalCode = "settled"   // the box keeps what it has on disk
-	CodeDiskNotFound          RefusalCode = "missing"   // device
-	CodeDiskInUse             RefusalCode = "in-use"    // disk, where
-	CodeUsageUnknown          RefusalCode = "uncounted" // nobody knows how much the box keeps: why
-	CodeLowEndurance          RefusalCode = "short"     // disk does not last longer than a card
-	CodeWornOut               RefusalCode = "worn"      // disk is worn out or locked
-	CodeUnsupportedSectorSize RefusalCode = "odd"       // disk counts in pieces of n bytes
-	CodeTooSmall              RefusalCode = "small"     // disk
-	CodeReleaseOnTrial        RefusalCode = "on-trial"  // the release that runs has yet to prove itself
+	CodeBusy                  RefusalCode = "busy"      // another disk is being formatted
+	CodeNameMismatch          RefusalCode = "misnamed"  // the typed name is wrong; keys: name, typed
+	CodeAlreadyAssigned       RefusalCode = "settled"   // the box already has a data disk; key: disk
+	CodeDiskNotFound          RefusalCode = "missing"   // there is no such disk; key: device
+	CodeDiskInUse             RefusalCode = "in-use"    // keys: disk, where
+	CodeUsageUnknown          RefusalCode = "uncounted" // the size of the box's data is unknown; key: why
+	CodeLowEndurance          RefusalCode = "short"     // the disk does not last longer than an SD card; key: disk
+	CodeWornOut               RefusalCode = "worn"      // the disk is worn out or write-protected; key: disk
+	CodeUnsupportedSectorSize RefusalCode = "odd"       // the disk has sectors of n bytes; keys: disk, n
+	CodeTooSmall              RefusalCode = "small"     // key: disk
+	CodeReleaseOnTrial        RefusalCode = "on-trial"  // the running release is still in its trial period
 )
 
 func newRefusal(code RefusalCode, details []any, format string, args ...any) error {

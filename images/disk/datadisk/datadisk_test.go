@@ -17,7 +17,8 @@ import (
 	"redhen/images/layout"
 )
 
-// piWithUnusedSSD is a Raspberry Pi 4 whose USB port has an SSD that nobody uses.
+// piWithUnusedSSD returns the file tree of a Raspberry Pi 4 with an unused SSD at its USB port, and
+// the SSD's device name.
 func piWithUnusedSSD(t *testing.T) (root fstest.MapFS, name string) {
 	t.Helper()
 	root = boardtest.NewFS("pi4")
@@ -71,7 +72,8 @@ func TestManager_RejectsUnsuitableDisks(t *testing.T) {
 	}
 }
 
-// TestCandidates_FlagsDiskWithDataPartition: nobody is offered to erase one as if it were empty.
+// A disk that holds the data of a box is flagged, so that the user is not offered to erase it as if
+// it were empty.
 func TestCandidates_FlagsDiskWithDataPartition(t *testing.T) {
 	for label, want := range map[string]bool{"": false, "PARTNAME=photos\n": false, "DEVTYPE=partition\nPARTN=1\nPARTNAME=" + layout.DataPartitionLabel + "\n": true} {
 		root, name := piWithUnusedSSD(t)
@@ -94,7 +96,7 @@ func TestFormatAndAssign_RequiresTypedDiskName(t *testing.T) {
 			t.Errorf("%q: %s", typed, got)
 		}
 	}
-	// The name is right: the disk would be erased, if there were one.
+	// The name is correct, so the disk would be erased if its device existed.
 	if _, err := b.FormatAndAssign(t.Context(), "/dev/sdz", " sandisk  extreme 55ae"); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("with its name: %v", err)
 	}
@@ -184,7 +186,7 @@ func TestCopyDir_IsAtomic(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := os.MkdirAll(to+".part/old", 0o700); err != nil { // a copying that was cut off
+	if err := os.MkdirAll(to+".part/old", 0o700); err != nil { // left by an interrupted copy
 		t.Fatal(err)
 	}
 	amount, err := DirSize(from)
@@ -212,7 +214,7 @@ func TestCopyDir_IsAtomic(t *testing.T) {
 	}
 }
 
-// snapshotDir is what is in a folder: content, mode and time by name.
+// snapshotDir returns the mode, modification time and content of everything in dir, keyed by path.
 func snapshotDir(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	all := map[string]string{}

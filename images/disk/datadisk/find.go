@@ -17,20 +17,21 @@ import (
 	"redhen/images/layout"
 )
 
-// The errors of Find.
+// Errors returned by [FindPartition].
 var (
 	ErrDiskNotFound  = errors.New("it is not plugged in")
 	ErrDuplicateDisk = errors.New("it is plugged in twice: one disk is a copy of the other")
 )
 
-// FindPartition returns the device of the partition that an order names: names of devices change from
-// start to start, and from board to board. root is rooted at /, dev is where devices are.
+// FindPartition returns the device path of the partition with the given ID, as stored in an
+// [Assignment]. The search is needed because device names change between boots and between boards.
+// root is rooted at /, and dev is the directory of the device files.
 func FindPartition(root fs.FS, dev, id string) (device string, err error) {
 	for _, p := range unusedPartitions(root, dev) {
 		if !strings.EqualFold(p.id, id) {
 			continue
 		}
-		if device != "" { // by turns each would miss what the other was told
+		if device != "" { // if the two were used in turns, each would miss the other's writes
 			return "", ErrDuplicateDisk
 		}
 		device = p.device
@@ -41,14 +42,14 @@ func FindPartition(root fs.FS, dev, id string) (device string, err error) {
 	return device, nil
 }
 
-// partitionInfo is a partition that can be found again.
+// partitionInfo is a partition with an ID by which it can be found again.
 type partitionInfo struct {
 	disk          disk.Disk
 	device, label string
-	id            string // as Assignment.PartitionID
+	id            string // as in Assignment.PartitionID
 }
 
-// unusedPartitions are those of all disks that are not in use.
+// unusedPartitions returns the partitions of all disks that are not in use.
 func unusedPartitions(root fs.FS, dev string) (all []partitionInfo) {
 	for _, d := range disk.List(root) {
 		if _, used := flash.FindDiskUse(root, d); used {
@@ -64,13 +65,13 @@ func unusedPartitions(root fs.FS, dev string) (all []partitionInfo) {
 	return all
 }
 
-// unusedDataPartitions are those of them that were made for the data of a box.
+// unusedDataPartitions returns the redhen data partitions on the disks that are not in use.
 func unusedDataPartitions(root fs.FS, dev string) []partitionInfo {
 	return slices.DeleteFunc(unusedPartitions(root, dev), func(p partitionInfo) bool { return p.label != layout.DataPartitionLabel })
 }
 
-// readPartitionIDs returns what tells the partitions of a disk from all others, by their numbers; none
-// where it cannot be read.
+// readPartitionIDs returns the unique IDs of a disk's partitions, keyed by partition number. It
+// returns nil if the partition table cannot be read.
 func readPartitionIDs(device string) map[int]string {
 	f, err := os.Open(device)
 	if err != nil {
@@ -84,7 +85,7 @@ func readPartitionIDs(device string) map[int]string {
 	ids := map[int]string{}
 	for _, p := range t.Partitions {
 		ids[p.Index] = p.GUID
-		if p.GUID == layout.PartitionGUID(layout.DataPartition) { // as on every card
+		if p.GUID == layout.PartitionGUID(layout.DataPartition) { // this GUID is the same on every SD card
 			ids[p.Index] = datapart.FileSystemUUID(io.NewSectionReader(f, int64(p.Start)*layout.SectorSize, int64(p.Size)))
 		}
 	}

@@ -16,11 +16,12 @@ import (
 	"redhen/images/layout"
 )
 
-// partitionOffset is where the one partition begins, in bytes: whole MiB suit all disks.
+// partitionOffset is the byte offset of the only partition. Alignment to a whole MiB suits all
+// disks.
 const partitionOffset = 1 << 20
 
-// FormatDisk erases a disk, gives it one partition with a file system, and returns the
-// partition's GUID. A disk that something else uses is refused by the kernel.
+// FormatDisk erases a disk, creates one partition with a file system on it, and returns the
+// partition's GUID. The kernel refuses to open a disk that is in use.
 func FormatDisk(device string) (partitionID string, err error) {
 	f, err := os.OpenFile(device, os.O_RDWR|syscall.O_EXCL, 0)
 	if err != nil {
@@ -42,20 +43,21 @@ func FormatDisk(device string) (partitionID string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if _, err := p.WriteAt(make([]byte, 1<<20), 0); err != nil { // fresh: what was here is nobody's any more
+	if _, err := p.WriteAt(make([]byte, 1<<20), 0); err != nil { // erase what was here, so that the partition counts as unformatted
 		return "", err
 	}
 	return partitionID, datapart.Format(p, size)
 }
 
-// writePartitionTable writes a partition table with one partition, over the whole disk.
+// writePartitionTable writes a partition table with one partition that spans the whole disk, and
+// returns the partition's GUID.
 func writePartitionTable(f *os.File) (partitionID string, err error) {
 	size, err := f.Seek(0, 2)
 	if err != nil {
 		return "", err
 	}
 	partitionID = newGUID()
-	end := uint64(size/layout.SectorSize) - 2048 // the spare table has room, and the end is at a MiB
+	end := uint64(size/layout.SectorSize) - 2048 // leaves the last MiB for the backup GPT
 	t := &gpt.Table{GUID: newGUID(), LogicalSectorSize: layout.SectorSize, PhysicalSectorSize: layout.SectorSize, ProtectiveMBR: true, Partitions: []*gpt.Partition{{
 		Index: 1, Type: gpt.LinuxFilesystem, Name: layout.DataPartitionLabel, GUID: partitionID,
 		Start: partitionOffset / layout.SectorSize, End: end - 1, Size: (end - partitionOffset/layout.SectorSize) * layout.SectorSize,
@@ -66,7 +68,7 @@ func writePartitionTable(f *os.File) (partitionID string, err error) {
 	return partitionID, nil
 }
 
-// rereadPartitionTable has the kernel look at the table (BLKRRPART, linux/fs.h).
+// rereadPartitionTable makes the kernel reread the partition table (BLKRRPART, linux/fs.h).
 func rereadPartitionTable(f *os.File) error {
 	const ioctlRereadPartitions = 0x125f
 	for try := 0; ; try++ {
@@ -74,14 +76,15 @@ func rereadPartitionTable(f *os.File) error {
 		if e == 0 {
 			return nil
 		}
-		if e != syscall.EBUSY || try == 20 { // something looks at the disk for a moment
+		if e != syscall.EBUSY || try == 20 { // EBUSY: something has the disk open for a moment
 			return fmt.Errorf("tell the kernel of the partition: %w", e)
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
 }
 
-// openFirstPartition opens the one partition, whose device is there a moment after the table.
+// openFirstPartition opens the disk's only partition. It waits for the device file, which appears
+// shortly after the partition table is reread.
 func openFirstPartition(device string) (*os.File, error) {
 	name := device + "1"
 	if last := device[len(device)-1]; last >= '0' && last <= '9' {
@@ -96,7 +99,7 @@ func openFirstPartition(device string) (*os.File, error) {
 	}
 }
 
-// newGUID draws a GUID (RFC 9562, version 4).
+// newGUID returns a random GUID (RFC 9562, version 4).
 func newGUID() string {
 	var b [16]byte
 	rand.Read(b[:]) // never fails (crypto/rand, Go 1.24)

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 )
 
-// DirSize is how many bytes the files below a folder have.
+// DirSize returns the total size of the regular files below dir, in bytes.
 func DirSize(dir string) (bytes int64, err error) {
 	err = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
 		if err != nil || !d.Type().IsRegular() {
@@ -24,10 +24,10 @@ func DirSize(dir string) (bytes int64, err error) {
 	return bytes, err
 }
 
-// CopyDir copies the folder from, with all that is in it, to a new folder to, and returns
-// when all of it is on the disk. What a copying that was cut off left is removed first;
-// to is there only once it is whole. tell hears how many bytes are copied. What another card
-// has gone on with since is never copied over.
+// CopyDir recursively copies the directory from to a new directory to, and returns when everything
+// is synced to disk. It first removes whatever an interrupted copy left behind. The directory to
+// appears only when the copy is complete. progress receives the number of bytes copied so far.
+// CopyDir never overwrites data that a box with another SD card has adopted in the meantime.
 func CopyDir(from, to string, progress func(bytes int64)) error {
 	if _, err := os.Stat(to + adoptedMarkerSuffix); err == nil {
 		return errors.New("copy data: another card has gone on with this disk")
@@ -48,13 +48,15 @@ func CopyDir(from, to string, progress func(bytes int64)) error {
 	return syncDir(filepath.Dir(to))
 }
 
+// dirCopier holds the state of one [CopyDir] call.
 type dirCopier struct {
 	bytesCopied int64
 	progress    func(int64)
 	buf         []byte
 }
 
-// copyDir copies files and folders. Sockets stay behind: they are made at each start.
+// copyDir copies a directory recursively. It skips sockets, because they are created again at every
+// start.
 func (c *dirCopier) copyDir(from, to string) error {
 	st, err := os.Stat(from)
 	if err != nil {
@@ -107,7 +109,7 @@ func (c *dirCopier) copyFile(from, to string) error {
 	return errors.Join(err, out.Sync(), out.Close(), os.Chtimes(to, st.ModTime(), st.ModTime()))
 }
 
-// progressReader reads and tells how much.
+// progressReader returns a reader that reads from r and reports the progress of the copy.
 func (c *dirCopier) progressReader(r io.Reader) io.Reader {
 	return readerFunc(func(b []byte) (int, error) {
 		n, err := r.Read(b)
@@ -119,7 +121,7 @@ func (c *dirCopier) progressReader(r io.Reader) io.Reader {
 
 type readerFunc func([]byte) (int, error)
 
-// Read implements io.Reader.
+// Read implements [io.Reader].
 func (f readerFunc) Read(b []byte) (int, error) { return f(b) }
 
 func syncDir(dir string) error {

@@ -13,18 +13,18 @@ import (
 	"redhen/provision/atomicfile"
 )
 
-// Once the data has moved to a disk, the card must no longer give away the box's key or anybody's
-// files. Removing them only unlinks them, so they are overwritten.
+// Once the data has moved to a disk, the SD card must not reveal the box's key or any user's files.
+// Deleting a file only unlinks it, so the data is overwritten.
 
 const (
-	wipeDoneMarkerName = "wiped"  // on the card, once WipeFreeSpace has finished
-	fillDirName        = "wiping" // the files with which it fills the card
+	wipeDoneMarkerName = "wiped"  // created on the SD card when WipeFreeSpace has finished
+	fillDirName        = "wiping" // holds the files with which WipeFreeSpace fills the SD card
 	fillBlockSize      = 4 << 20
 	fillFileSize       = 256 << 20
 )
 
-// EraseStateDir removes a state directory that was moved. It first overwrites the small files at its
-// top, which include the keys. WipeFreeSpace takes care of the rest.
+// EraseStateDir removes a state directory whose content was moved. It first overwrites the small
+// top-level files, which include the keys. [WipeFreeSpace] takes care of the rest.
 func EraseStateDir(state string) error {
 	entries, err := os.ReadDir(state)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -35,7 +35,7 @@ func EraseStateDir(state string) error {
 			err = errors.Join(err, overwriteWithZeros(filepath.Join(state, e.Name()), info.Size()))
 		}
 	}
-	if err != nil { // a box whose card is worn out must still start
+	if err != nil { // a box whose SD card is worn out must still start
 		log.Printf("overwrite the old state: %v", err)
 	}
 	return os.RemoveAll(state)
@@ -50,14 +50,14 @@ func overwriteWithZeros(path string, size int64) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-// WipeFreeSpace overwrites all free blocks of the file system at card with zeros, once. That may
-// take hours. After a restart it goes on where it was.
+// WipeFreeSpace overwrites all free blocks of the file system mounted at card with zeros. This is
+// done only once and may take hours. After a restart, the wipe resumes where it stopped.
 func WipeFreeSpace(card string) error {
 	done, dir := filepath.Join(card, wipeDoneMarkerName), filepath.Join(card, fillDirName)
 	if _, err := os.Stat(done); err == nil {
 		return nil
 	}
-	syscall.Sync() // ext4 hands out the blocks of removed files only after that
+	syscall.Sync() // ext4 reuses the blocks of deleted files only after a sync
 	err := os.MkdirAll(dir, 0o700)
 	for n := 0; err == nil; n++ {
 		err = fillWithZeros(filepath.Join(dir, strconv.Itoa(n)))
@@ -81,7 +81,7 @@ func fillWithZeros(path string) error {
 	size, err := f.Seek(0, io.SeekEnd)
 	for zeros := make([]byte, fillBlockSize); err == nil && size < fillFileSize; size += fillBlockSize {
 		_, err = f.Write(zeros)
-		err = errors.Join(err, f.Sync()) // also the last, partial block; and little memory waits for the card
+		err = errors.Join(err, f.Sync()) // also flushes a last, partial block, and limits dirty memory
 	}
 	return err
 }

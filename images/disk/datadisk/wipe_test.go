@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// It needs root, to mount a real ext4.
+// This test needs root, because it mounts a real ext4 file system.
 func TestWipe_LeavesNothingOnTheCard(t *testing.T) {
 	image, card := filepath.Join(t.TempDir(), "card"), t.TempDir()
 	state := filepath.Join(card, "state")
@@ -26,7 +26,8 @@ func TestWipe_LeavesNothingOnTheCard(t *testing.T) {
 			t.Fatalf("%s: %v: %s", name, err, out)
 		}
 	}
-	// after mounts the card for a step, and reports whether the key and the photo can then be read on it.
+	// readableAfter runs step with the SD card mounted. It reports whether the key and the photo
+	// can then still be found in the raw image.
 	readableAfter := func(step func()) (key, photo bool) {
 		t.Helper()
 		run("mount", "-o", "loop", image, card)

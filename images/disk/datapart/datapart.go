@@ -1,5 +1,6 @@
-// Package datapart makes the file system of the data partition, at the first start of
-// a card and never again: what was once in use is never made anew, however damaged it is.
+// Package datapart creates the file system of the data partition. This happens at the first boot of
+// an SD card and never again: a partition that was once in use is never reformatted, however
+// damaged it is.
 package datapart
 
 import (
@@ -15,25 +16,25 @@ import (
 	"redhen/images/layout"
 )
 
-// PartitionState is what a data partition holds.
+// PartitionState describes what a data partition holds.
 type PartitionState int
 
-// The states.
+// The states of a data partition.
 const (
-	StateUnformatted  PartitionState = iota // nothing yet, or a making that was cut off
-	StateReady                              // a file system
-	StateHasErrors                          // a file system that the kernel found errors in; it can be used
-	StateUnrecognized                       // something else: never to be written to
+	StateUnformatted  PartitionState = iota // empty, or formatting was interrupted
+	StateReady                              // has a file system
+	StateHasErrors                          // has a usable file system in which the kernel found errors
+	StateUnrecognized                       // has something else, and must never be written to
 )
 
 const (
-	// formatMarker stands at the start of the partition while its file system is made.
-	// ext4 leaves the first 1024 bytes alone.
+	// formatMarker is stored at the start of the partition while it is being formatted. ext4 does
+	// not use the first 1024 bytes.
 	formatMarker = "redhen makes this file system\n"
-	// inspectSize is how much of a fresh partition is empty.
+	// inspectSize is how many leading bytes are zero in an unformatted partition.
 	inspectSize = 1 << 20
 
-	superblockOffset = 1024 // of the superblock (Documentation/filesystems/ext4/super.rst)
+	superblockOffset = 1024 // see Documentation/filesystems/ext4/super.rst
 	magicOffset      = superblockOffset + 0x38
 	fsStateOffset    = superblockOffset + 0x3a
 	uuidOffset       = superblockOffset + 0x68
@@ -41,7 +42,7 @@ const (
 	fsStateErrorFlag = 2 // s_state: errors detected
 )
 
-// Inspect tells what a partition holds.
+// Inspect reports what a partition holds.
 func Inspect(part io.ReaderAt) (PartitionState, error) {
 	b := make([]byte, inspectSize)
 	if _, err := part.ReadAt(b, 0); err != nil {
@@ -61,7 +62,8 @@ func Inspect(part io.ReaderAt) (PartitionState, error) {
 	return StateUnrecognized, nil
 }
 
-// FileSystemUUID returns the UUID that a file system drew when it was made; empty where there is none.
+// FileSystemUUID returns the random UUID that the file system got when it was created, or "" if
+// there is no file system.
 func FileSystemUUID(part io.ReaderAt) string {
 	var b [uuidOffset + 16]byte
 	if _, err := part.ReadAt(b[:], 0); err != nil || bytes.HasPrefix(b[:], []byte(formatMarker)) || binary.LittleEndian.Uint16(b[magicOffset:]) != ext4Magic {
@@ -73,14 +75,15 @@ func FileSystemUUID(part io.ReaderAt) string {
 
 const (
 	blockSize      = 4096
-	blocksPerGroup = 8 * blockSize // of a block group
-	// preformatWipeSize clears what an earlier use of the card left where the new file system
-	// begins: superblock, group descriptors, journal.
+	blocksPerGroup = 8 * blockSize // ext4 block group
+	// preformatWipeSize is how many bytes are zeroed before formatting. This clears what an earlier
+	// use of the SD card left where the new superblock, group descriptors and journal go.
 	preformatWipeSize = 4 << 20
 )
 
-// inodesPerGroup is one inode for each 128 KiB: chunks are files of up to a MiB. All
-// tables of inodes are written, so that a large disk has fewer, one for each 512 KiB.
+// inodesPerGroup returns the number of inodes per block group, which is one per 128 KiB because
+// chunks are files of up to 1 MiB. Formatting writes all inode tables, so a large disk gets fewer
+// inodes, one per 512 KiB.
 func inodesPerGroup(size int64) int64 {
 	if size > 64<<30 {
 		return 256
@@ -88,8 +91,8 @@ func inodesPerGroup(size int64) int64 {
 	return 1024
 }
 
-// Format makes the file system of a fresh partition of size bytes. When it is cut off the
-// partition is still fresh.
+// Format creates the file system on an unformatted partition of size bytes. If it is interrupted,
+// the partition still counts as unformatted.
 func Format(part *os.File, size int64) error {
 	if size < layout.MinDataSize/2 {
 		return fmt.Errorf("make data partition: %d bytes are too few", size)
@@ -100,6 +103,8 @@ func Format(part *os.File, size int64) error {
 	return nil
 }
 
+// formatWithMarker writes formatMarker, creates the file system, and removes the marker once the
+// file system reads back as valid.
 func formatWithMarker(part *os.File, size int64) error {
 	if err := writeAndSync(part, []byte(formatMarker), 0); err != nil {
 		return err
@@ -111,7 +116,7 @@ func formatWithMarker(part *os.File, size int64) error {
 	fs, err := ext4.Create(layout.DiskfsStorage(part), size, 0, layout.SectorSize, &ext4.Params{
 		VolumeName: "redhen", SectorsPerBlock: blockSize / layout.SectorSize,
 		InodeCount: uint32(groups * inodesPerGroup(size)),
-		Features:   []ext4.FeatureOpt{ext4.WithFeatureReservedGDTBlocksForExpansion(false)}, // needs blocks of 1 KiB
+		Features:   []ext4.FeatureOpt{ext4.WithFeatureReservedGDTBlocksForExpansion(false)}, // this feature needs 1 KiB blocks
 	})
 	if err != nil {
 		return err
@@ -126,7 +131,7 @@ func formatWithMarker(part *os.File, size int64) error {
 	return writeAndSync(part, make([]byte, len(formatMarker)), 0)
 }
 
-// inspectIgnoringMarker looks at a partition without its mark.
+// inspectIgnoringMarker is like [Inspect], but treats the bytes of formatMarker as zeros.
 func inspectIgnoringMarker(part *os.File) (PartitionState, error) {
 	b := make([]byte, inspectSize)
 	if _, err := part.ReadAt(b, 0); err != nil {

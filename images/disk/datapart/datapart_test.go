@@ -33,7 +33,7 @@ func mustInspect(t *testing.T, f *os.File) PartitionState {
 	return s
 }
 
-// checkFileSystem asks the tool that people would ask.
+// checkFileSystem checks the file system with the standard tool, e2fsck.
 func checkFileSystem(t *testing.T, f *os.File) {
 	t.Helper()
 	if !testtier.Long {
@@ -69,7 +69,7 @@ func TestFormat_HandlesLeftoverData(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := f.WriteAt(make([]byte, inspectSize), 0); err != nil { // as writing an image does
+	if _, err := f.WriteAt(make([]byte, inspectSize), 0); err != nil { // writing an image does the same
 		t.Fatal(err)
 	}
 	if err := Format(f, size); err != nil {
@@ -83,7 +83,7 @@ func TestFormat_RestartsAfterInterruption(t *testing.T) {
 	if err := Format(f, layout.MinDataSize); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := f.WriteAt([]byte(formatMarker), 0); err != nil { // the last write was lost
+	if _, err := f.WriteAt([]byte(formatMarker), 0); err != nil { // simulates the loss of the last write
 		t.Fatal(err)
 	}
 	if got := mustInspect(t, f); got != StateUnformatted {

@@ -7,17 +7,18 @@ import (
 	"redhen/provision/seed"
 )
 
-// CardWriter writes cards for other boxes at a running one, from the slot that runs there.
+// CardWriter lets a running box write SD cards for other boxes, from the system in its active A/B
+// slot.
 type CardWriter struct {
 	System RunningSystem
-	RootFS fs.FS // rooted at /: tells of disks and mounts
+	RootFS fs.FS // rooted at /; provides information on disks and mounts
 }
 
-// ListCards are the disks that a card could be written to.
+// ListCards returns the disks that could be flashed.
 func (b CardWriter) ListCards() []Target { return ListCards(b.RootFS) }
 
-// CheckTarget judges the device at path. One that does not look like a card is taken only with
-// anyDisk. The error is a *Refusal.
+// CheckTarget checks that the device at path may be flashed. A device that does not look like an SD
+// card is accepted only if anyDisk is true. The error is a *[RefusedError].
 func (b CardWriter) CheckTarget(path string, anyDisk bool) (Target, error) {
 	t, err := CheckTarget(b.RootFS, path)
 	switch {
@@ -31,7 +32,8 @@ func (b CardWriter) CheckTarget(path string, anyDisk bool) (Target, error) {
 	return t, nil
 }
 
-// WriteCard writes a card with settings, and reads it back. Explain puts the error into words.
+// WriteCard writes the image and the settings to an SD card, and verifies both by reading them
+// back. [ExplainWriteError] turns the error into a message for the user.
 func (b CardWriter) WriteCard(ctx context.Context, t Target, s seed.Seed) error {
 	image, err := b.System.BuildImage(ctx)
 	if err != nil {

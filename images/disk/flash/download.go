@@ -14,17 +14,19 @@ import (
 	"redhen/images/disk/card"
 )
 
-// StageDownloading is the stage before card.StageWriting, where an image comes from an address.
+// StageDownloading is the stage in which an image is downloaded from a URL. It precedes
+// [card.StageWriting].
 const StageDownloading card.WriteStage = "fetching"
 
-// IsURL reports whether an image is to be fetched.
+// IsURL reports whether image is an HTTP or HTTPS URL and must therefore be downloaded.
 func IsURL(image string) bool {
 	return strings.HasPrefix(image, "https://") || strings.HasPrefix(image, "http://")
 }
 
-// DownloadImage gets an image from an address into a file that is gone after close, and opens
-// it as Open does. sum is the SHA-256 of what is fetched, in hex: without it nobody
-// vouches for what comes. The error is a *Refusal, or the context's.
+// DownloadImage downloads an image into a temporary file and opens it as [OpenImage] does. The file
+// is deleted when it is closed. sum is the expected SHA-256 hash of the download, in hex. It is
+// required, because the download could not be verified without it. The error is a *[RefusedError]
+// or the context's error.
 func DownloadImage(ctx context.Context, address, sum string, progress card.ProgressFunc) (*os.File, error) {
 	want, err := hex.DecodeString(strings.TrimSpace(sum))
 	if err != nil || len(want) != sha256.Size {
@@ -48,7 +50,7 @@ func DownloadImage(ctx context.Context, address, sum string, progress card.Progr
 	return OpenImage(ctx, f.Name())
 }
 
-// downloadAndHash writes what is at an address, and returns its hash.
+// downloadAndHash copies the content at a URL to dst and returns its SHA-256 hash.
 func downloadAndHash(ctx context.Context, dst io.Writer, address string, progress card.ProgressFunc) (sum [sha256.Size]byte, err error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
@@ -70,13 +72,14 @@ func downloadAndHash(ctx context.Context, dst io.Writer, address string, progres
 	return [sha256.Size]byte(h.Sum(nil)), err
 }
 
-// progressWriter tells how much has passed.
+// progressWriter is a writer that counts the bytes written to it and reports them as download
+// progress.
 type progressWriter struct {
 	bytesDone, totalBytes int64
 	progress              card.ProgressFunc
 }
 
-// Write implements io.Writer.
+// Write implements [io.Writer].
 func (c *progressWriter) Write(b []byte) (int, error) {
 	c.bytesDone += int64(len(b))
 	if c.progress != nil && c.totalBytes > 0 {

@@ -22,7 +22,7 @@ func TestDownloadImage_VerifiesHashAndCleansUp(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	image := make([]byte, 8<<20) // enough of it to be known for an image
+	image := make([]byte, 8<<20) // enough to be recognized as an image
 	if _, err := f.ReadAt(image, 0); err != nil {
 		t.Fatal(err)
 	}

@@ -15,11 +15,11 @@ import (
 	"redhen/provision/seed"
 )
 
-// maxImageSize bounds an image that is unpacked, in bytes.
+// maxImageSize is the maximum size of a decompressed image, in bytes.
 const maxImageSize = 4 << 30
 
-// OpenImage opens an image; one whose name ends in .xz is unpacked to a file that is gone
-// after close.
+// OpenImage opens a redhen image. An image whose name ends in .xz is decompressed into a temporary
+// file, which is deleted when it is closed.
 func OpenImage(ctx context.Context, path string) (image *os.File, err error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -48,7 +48,7 @@ func decompressXZ(ctx context.Context, compressed io.Reader) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	os.Remove(f.Name()) // it is gone when it is closed
+	os.Remove(f.Name()) // the data is deleted when the file is closed
 	n, err := io.Copy(f, io.LimitReader(&contextReader{ctx, r}, maxImageSize))
 	if err == nil && (n == 0 || n == maxImageSize) {
 		err = fmt.Errorf("it has %d bytes", n)
@@ -60,13 +60,13 @@ func decompressXZ(ctx context.Context, compressed io.Reader) (*os.File, error) {
 	return f, nil
 }
 
-// contextReader ends with its context.
+// contextReader is a reader that fails once its context is done.
 type contextReader struct {
 	ctx context.Context
 	r   io.Reader
 }
 
-// Read implements io.Reader.
+// Read implements [io.Reader].
 func (s *contextReader) Read(b []byte) (int, error) {
 	if err := s.ctx.Err(); err != nil {
 		return 0, err
@@ -74,7 +74,8 @@ func (s *contextReader) Read(b []byte) (int, error) {
 	return s.r.Read(b)
 }
 
-// WriteImage writes an image with a box's settings to a target and reads both back.
+// WriteImage writes an image and a box's settings to a target, and verifies both by reading them
+// back.
 func WriteImage(ctx context.Context, t Target, image *os.File, s seed.Seed, progress card.ProgressFunc) error {
 	st, err := image.Stat()
 	if err != nil {
@@ -82,9 +83,9 @@ func WriteImage(ctx context.Context, t Target, image *os.File, s seed.Seed, prog
 	}
 	flags := os.O_RDWR | os.O_CREATE
 	if t.IsDevice {
-		flags = os.O_RDWR | os.O_EXCL // the kernel, too, refuses a disk that is in use
+		flags = os.O_RDWR | os.O_EXCL // the kernel also refuses a disk that is in use
 	}
-	f, err := os.OpenFile(t.Path, flags, 0o600) // the settings hold secrets
+	f, err := os.OpenFile(t.Path, flags, 0o600) // the settings contain secrets
 	if err != nil {
 		return fmt.Errorf("open card: %w", err)
 	}
@@ -95,7 +96,7 @@ func WriteImage(ctx context.Context, t Target, image *os.File, s seed.Seed, prog
 	return errors.Join(err, f.Close())
 }
 
-// ExplainWriteError puts an error of Write into words.
+// ExplainWriteError turns an error from [WriteImage] into a message for the user.
 func ExplainWriteError(err error) string {
 	switch {
 	case errors.Is(err, context.Canceled):

@@ -22,7 +22,7 @@ import (
 	"redhen/provision/seed"
 )
 
-// refusalMessage is the sentence of a refusal; empty: it was taken.
+// refusalMessage returns the message of a [RefusedError], or "" if err is nil.
 func refusalMessage(t *testing.T, err error) string {
 	t.Helper()
 	if err == nil {
@@ -40,9 +40,9 @@ func refusalMessage(t *testing.T, err error) string {
 
 func TestCheckDevice_RejectsDisksInUse(t *testing.T) {
 	for _, c := range []struct{ board, path, want string }{
-		{"pi4", "/dev/mmcblk0", "is in use"},             // the box's own card
-		{"pi4", "/dev/sda", "is in use, at /perm"},       // its data
-		{"pi4", "/dev/mmcblk0p1", "Name the whole card"}, // a part
+		{"pi4", "/dev/mmcblk0", "is in use"},             // the box's own SD card
+		{"pi4", "/dev/sda", "is in use, at /perm"},       // the box's data disk
+		{"pi4", "/dev/mmcblk0p1", "Name the whole card"}, // a partition
 		{"pi4", "/dev/loop0", "no disk"},
 		{"pi4", "/dev/sdz", "no disk"},
 	} {
@@ -53,7 +53,7 @@ func TestCheckDevice_RejectsDisksInUse(t *testing.T) {
 	}
 }
 
-// piWithoutMounts is the pi4 tree without anything mounted.
+// piWithoutMounts returns the file tree of a Raspberry Pi 4 on which no disk is mounted.
 func piWithoutMounts(t *testing.T) fstest.MapFS {
 	t.Helper()
 	m := boardtest.NewFS("pi4")
@@ -118,7 +118,7 @@ func TestCheckTarget_RejectsUnrelatedFiles(t *testing.T) {
 	}
 }
 
-// newTestImage is a small image of ours.
+// newTestImage creates a minimal redhen image and returns its path.
 func newTestImage(t *testing.T) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "image")
@@ -170,7 +170,7 @@ func TestWriteImage_StoresSettings(t *testing.T) {
 	if k, err := fat.ReadFile("redhen/a/vmlinuz"); err != nil || string(k) != "kernel" {
 		t.Errorf("kernel %q, %v", k, err)
 	}
-	// And again over it.
+	// A flashed file is accepted as a target again.
 	if again, err := CheckTarget(fstest.MapFS{}, to); err != nil || again != target {
 		t.Errorf("a card of ours: %+v, %v", again, err)
 	}
@@ -236,8 +236,8 @@ func TestExplainWriteError_CoversAllErrors(t *testing.T) {
 	}
 }
 
-// Rule: an image that is signed is written only as it was signed, and where keys are known only
-// one of theirs.
+// A signed image is accepted only if it is unmodified. If trusted keys are given, one of them must
+// have signed the image.
 func TestCheckSignature_RequiresUnmodifiedImageAndTrustedKey(t *testing.T) {
 	ours, theirs := ed25519.NewKeyFromSeed(bytes.Repeat([]byte{1}, 32)), ed25519.NewKeyFromSeed(bytes.Repeat([]byte{2}, 32))
 	public := ours.Public().(ed25519.PublicKey)

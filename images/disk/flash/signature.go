@@ -12,7 +12,8 @@ import (
 	"redhen/images/disk/card"
 )
 
-// ReadPublicKey reads a public key as "openssl pkey -pubout" writes it. The error is a *Refusal.
+// ReadPublicKey reads a public key in the format that "openssl pkey -pubout" writes. The error is a
+// *[RefusedError].
 func ReadPublicKey(path string) (ed25519.PublicKey, error) {
 	b, err := os.ReadFile(path)
 	if err != nil {
@@ -28,8 +29,8 @@ func ReadPublicKey(path string) (ed25519.PublicKey, error) {
 	return nil, newRefusal("%s is no public key of redhen's releases. Nothing was changed. Take it from where the releases are.", path)
 }
 
-// CheckSignature refuses an image that was changed after it was signed and, where keys are known, one
-// that none of them signed. The error is a *Refusal, or the context's.
+// CheckSignature rejects an image that was modified after it was signed. If keys are given, it also
+// rejects an image that none of them signed. The error is a *[RefusedError] or the context's error.
 func CheckSignature(ctx context.Context, image *os.File, keys ...ed25519.PublicKey) error {
 	st, err := image.Stat()
 	if err != nil {

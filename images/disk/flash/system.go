@@ -17,22 +17,24 @@ import (
 	"redhen/images/update/slot"
 )
 
-// RunningSystem is a running box, as far as another card is made from its slot.
+// RunningSystem describes the system of a running box, with what is needed to build an image for
+// another SD card from its active A/B slot.
 type RunningSystem struct {
 	layout.ReleaseInfo
 	Slot       layout.Slot
-	BootFS     fs.FS  // its FAT
-	RootDevice string // device or file of the slot's root
-	TempDir    string // folder for the image while it is written; it is large
+	BootFS     fs.FS  // the FAT boot partition
+	RootDevice string // device or file with the slot's root file system
+	TempDir    string // holds the image, which is large, while it is written
 }
 
-// NewRunningSystem is a running box by what its card says: boot is where the FAT is mounted.
+// NewRunningSystem returns the system of a running box from the metadata on its SD card. boot is
+// the mount point of the FAT boot partition.
 func NewRunningSystem(running layout.ReleaseInfo, s layout.Slot, boot, root, tempDir string) RunningSystem {
 	return RunningSystem{ReleaseInfo: running, Slot: s, BootFS: os.DirFS(boot), RootDevice: root, TempDir: tempDir}
 }
 
-// BuildImage makes an image of the slot that runs, as slot a. It has none of the box's
-// settings, secrets or data. The file is gone when it is closed.
+// BuildImage builds an image that has the active slot as its slot a. The image contains none of the
+// box's settings, secrets or data. The file is deleted when it is closed.
 func (o RunningSystem) BuildImage(ctx context.Context) (*os.File, error) {
 	files, err := o.bootFiles()
 	if err != nil {
@@ -57,10 +59,11 @@ func (o RunningSystem) BuildImage(ctx context.Context) (*os.File, error) {
 	return f, nil
 }
 
-// Files of the FAT that every card has, whatever its slot: boot loader and firmware.
+// sharedBootFilePatterns matches the boot loader and firmware files on the boot partition, which do
+// not belong to a slot.
 var sharedBootFilePatterns = []string{"EFI/BOOT/*.EFI", "loader/loader.conf", "README.txt", "bootcode.bin", "start*.elf", "fixup*.dat"}
 
-// bootFiles are those of the new card's FAT.
+// bootFiles returns the files of the new SD card's boot partition.
 func (o RunningSystem) bootFiles() (map[string][]byte, error) {
 	all := map[string][]byte{}
 	for _, pattern := range sharedBootFilePatterns {
@@ -89,7 +92,7 @@ func (o RunningSystem) bootFiles() (map[string][]byte, error) {
 	return all, o.addBootConfig(all)
 }
 
-// addBootConfig adds the files that lead to slot a.
+// addBootConfig adds the boot loader configuration that boots slot a.
 func (o RunningSystem) addBootConfig(all map[string][]byte) error {
 	line, err := slot.ReadCmdline(o.BootFS, o.Slot)
 	if err != nil {
@@ -117,7 +120,8 @@ func (o RunningSystem) readBootFile(name string) ([]byte, error) {
 	return fs.ReadFile(o.BootFS, name)
 }
 
-// copyRootFS copies the squashfs of the slot, and not what older ones left behind it.
+// copyRootFS copies the slot's squashfs, without the bytes that older, larger ones left after its
+// end.
 func (o RunningSystem) copyRootFS(ctx context.Context, to io.Writer) error {
 	in, err := os.Open(o.RootDevice)
 	if err != nil {
@@ -132,8 +136,8 @@ func (o RunningSystem) copyRootFS(ctx context.Context, to io.Writer) error {
 	return err
 }
 
-// readSquashfsSize reads the size of a squashfs from its head, in whole KiB
-// (Documentation/filesystems/squashfs.rst; bytes_used).
+// readSquashfsSize reads the size of a squashfs from its superblock and rounds it up to a multiple
+// of 4 KiB (Documentation/filesystems/squashfs.rst; bytes_used).
 func readSquashfsSize(r io.ReaderAt) (int64, error) {
 	var head [96]byte
 	if _, err := r.ReadAt(head[:], 0); err != nil {
@@ -143,5 +147,5 @@ func readSquashfsSize(r io.ReaderAt) (int64, error) {
 	if string(head[:4]) != "hsqs" || size < int64(len(head)) || size > layout.RootSize {
 		return 0, errors.New("the root of this box is no squashfs that fits a slot")
 	}
-	return (size + 4095) &^ 4095, nil // mksquashfs fills the last 4 KiB
+	return (size + 4095) &^ 4095, nil // mksquashfs pads to 4 KiB
 }

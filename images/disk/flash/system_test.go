@@ -17,7 +17,7 @@ import (
 	"redhen/images/update/slot"
 )
 
-// newTestSystem is a box that runs from slot b, after an update.
+// newTestSystem returns the system of a box that runs from slot b after an update.
 func newTestSystem(t *testing.T, board layout.Board) RunningSystem {
 	t.Helper()
 	root := make([]byte, 3*4096+100)
@@ -42,7 +42,7 @@ func newTestSystem(t *testing.T, board layout.Board) RunningSystem {
 		"redhen.toml":              {Data: []byte(`passphrase = "cluck cluck"`)},
 		"redhen-wifi.txt":          {Data: []byte("cluck cluck")},
 	}
-	if board == layout.ARM64 { // a Raspberry Pi makes no entries: there is that of its first image
+	if board == layout.ARM64 { // a Raspberry Pi writes no boot entries, so it has only that of its first image
 		delete(boot, "loader/entries/"+name)
 		name, entry = slot.EncodeBootEntry(layout.SlotA, "1.0", 1, layout.Cmdline(board, layout.SlotA, "tty1"))
 		boot["loader/entries/"+name] = &fstest.MapFile{Data: entry}
@@ -53,7 +53,8 @@ func newTestSystem(t *testing.T, board layout.Board) RunningSystem {
 	return RunningSystem{ReleaseInfo: layout.ReleaseInfo{Board: board, Release: "2.0", Number: 1_800_000_000}, Slot: layout.SlotB, BootFS: boot, RootDevice: path, TempDir: t.TempDir()}
 }
 
-// Rule: a card made from a running box holds its system, as slot a, and nothing of its own.
+// An image that is built from a running box contains that box's system as slot a, and none of its
+// settings.
 func TestBuildImage_CopiesSystemWithoutSettings(t *testing.T) {
 	for _, board := range layout.Boards() {
 		o := newTestSystem(t, board)
@@ -124,7 +125,7 @@ func TestListCards_OmitsDisksInUse(t *testing.T) {
 	}
 }
 
-// Rule: nobody is offered the card of a box as if it were empty.
+// The SD card of a box is flagged, so that it is not offered to the user as if it were empty.
 func TestCheckWholeDisk_FlagsCardWithBoxData(t *testing.T) {
 	for size, want := range map[int64]bool{layout.MinDataSize: false, 7 << 30: true} {
 		d := disk.Disk{Name: "sdz", Kind: disk.USBStick, Size: 8 << 30, Parts: []disk.Partition{{Label: layout.DataPartitionLabel, Size: size}}}

@@ -1,5 +1,5 @@
-// Package flash makes the card of a box: it judges where a card is to be written, so
-// that nobody's disk is lost, and writes an image and a box's settings there.
+// Package flash writes the SD card of a box. It first checks the target, so that no disk is erased
+// by mistake, and then writes an image and the box's settings to it.
 package flash
 
 import (
@@ -15,36 +15,39 @@ import (
 	"redhen/images/layout"
 )
 
-// RefusedError says in a sentence why a target is not written to. Nothing was changed.
+// RefusedError explains to the user why a target was not written to. Nothing has been changed when
+// this error is returned.
 type RefusedError struct {
 	Message string // in English
-	Code    string // what the sentence is about, for pages, with the facts in About; empty: no page shows it
-	Details []any  // pairs of name and value
+	Code    string // identifies the message for the web UI, with the facts in Details; "" if no page shows it
+	Details []any  // alternating names and values
 }
 
-// Error implements error.
+// Error implements the error interface.
 func (r *RefusedError) Error() string { return r.Message }
 
 func newRefusal(format string, args ...any) error {
 	return &RefusedError{Message: fmt.Sprintf(format, args...)}
 }
 
-// Target is where a card is to be written.
+// Target is a device or file that an image is to be written to.
 type Target struct {
 	Path        string
-	IsDevice    bool   // and not a file
-	Description string // for people: "the card SD32G, 29.7 GiB"
-	// LooksLikeCard is false for a disk that does not look like a card: it takes a second yes.
+	IsDevice    bool   // false for a file
+	Description string // for the user: "card SD32G, 29.7 GiB"
+	// LooksLikeCard is false for a disk that does not look like an SD card. Writing to such a disk
+	// needs a second confirmation.
 	LooksLikeCard bool
-	// HasBoxData says that a box has kept its data there.
+	// HasBoxData is true if a box has stored its data on the target.
 	HasBoxData bool
 }
 
-// maxCardSize is the size above which nothing is taken for a card, in bytes.
+// maxCardSize is the size in bytes above which a disk is never accepted as an SD card.
 const maxCardSize = 2 << 40
 
-// CheckTarget judges a target; root is rooted at / and tells of disks and mounts. A file may be
-// new, or an image that was written before. The error is a *Refusal.
+// CheckTarget checks that path may be flashed. root is rooted at / and provides information on
+// disks and mounts. A file is accepted if it is new or empty, or if it is a redhen image. The error
+// is a *[RefusedError].
 func CheckTarget(root fs.FS, path string) (Target, error) {
 	st, err := os.Stat(path)
 	switch {
@@ -55,7 +58,7 @@ func CheckTarget(root fs.FS, path string) (Target, error) {
 	case st.Mode().IsRegular():
 		return checkExistingFile(path)
 	case st.Mode()&fs.ModeDevice != 0 && st.Mode()&fs.ModeCharDevice == 0:
-		real, err := filepath.EvalSymlinks(path) // /dev/disk/by-id/…
+		real, err := filepath.EvalSymlinks(path) // resolves names such as /dev/disk/by-id/…
 		if err != nil {
 			return Target{}, newRefusal("%s cannot be looked at (%v). Nothing was changed. Name the card's device, or a file.", path, err)
 		}
@@ -64,7 +67,7 @@ func CheckTarget(root fs.FS, path string) (Target, error) {
 	return Target{}, newRefusal("%s is neither a card nor a file. Nothing was changed. Name the card's device, or a file.", path)
 }
 
-// ListCards are the disks of this computer that a card could be written to; root is rooted at /.
+// ListCards returns the disks of this computer that could be flashed. root is rooted at /.
 func ListCards(root fs.FS) (all []Target) {
 	for _, d := range disk.List(root) {
 		if t, err := checkWholeDisk(root, "/dev/"+d.Name, d); err == nil {
@@ -81,7 +84,7 @@ func checkNewFile(path string) (Target, error) {
 	return Target{Path: path, Description: "the file " + path, LooksLikeCard: true}, nil
 }
 
-// checkExistingFile takes images of ours for a target, and no other file.
+// checkExistingFile accepts an existing file as a target only if it is empty or a redhen image.
 func checkExistingFile(path string) (Target, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -97,7 +100,7 @@ func checkExistingFile(path string) (Target, error) {
 	return Target{Path: path, Description: "the file " + path, LooksLikeCard: true}, nil
 }
 
-// checkDevice judges a disk.
+// checkDevice checks that a block device is a whole disk that may be flashed.
 func checkDevice(root fs.FS, path string) (Target, error) {
 	name := filepath.Base(path)
 	for _, d := range disk.List(root) {
@@ -113,6 +116,8 @@ func checkDevice(root fs.FS, path string) (Target, error) {
 	return Target{}, newRefusal("%s is no disk that a card could be. Nothing was changed. Name the card's device, or a file.", path)
 }
 
+// checkWholeDisk checks that a disk is not in use, is writable, and has a plausible size for an SD
+// card.
 func checkWholeDisk(root fs.FS, path string, d disk.Disk) (Target, error) {
 	description := DescribeDisk(d)
 	if where, ok := FindDiskUse(root, d); ok {
@@ -129,18 +134,18 @@ func checkWholeDisk(root fs.FS, path string, d disk.Disk) (Target, error) {
 	return Target{Path: path, IsDevice: true, Description: description, LooksLikeCard: looksLikeCard(d), HasBoxData: slices.ContainsFunc(d.Parts, hasBoxData)}, nil
 }
 
-// hasBoxData reports whether a box has kept its data on a partition: that of an image grows at
-// the first start.
+// hasBoxData reports whether a box has stored its data on a partition. This shows in the size,
+// because the data partition of an image grows at the first boot.
 func hasBoxData(p disk.Partition) bool {
 	return p.Label == layout.DataPartitionLabel && p.Size > layout.MinDataSize
 }
 
-// looksLikeCard reports whether a disk is what people put into readers.
+// looksLikeCard reports whether a disk is an SD card, or a USB stick or card reader.
 func looksLikeCard(d disk.Disk) bool {
 	return d.Kind == disk.SDCard || d.Kind == disk.USBStick
 }
 
-// DescribeDisk is a disk for people: "card SD32G, 29.7 GiB".
+// DescribeDisk returns a description of a disk for the user, such as "card SD32G, 29.7 GiB".
 func DescribeDisk(d disk.Disk) string {
 	kind := map[disk.Kind]string{disk.SDCard: "card", disk.USBStick: "stick or card in a reader", disk.EMMC: "soldered flash", disk.USBDisk: "USB disk"}[d.Kind]
 	if kind == "" {
@@ -149,8 +154,8 @@ func DescribeDisk(d disk.Disk) string {
 	return fmt.Sprintf("%s %s, %.1f GiB", kind, strings.TrimSpace(d.Model), float64(d.Size)/(1<<30))
 }
 
-// FindDiskUse returns where a disk or a part of it is in use: mounted, swapped to, or held
-// by another device such as an encrypted volume.
+// FindDiskUse reports whether a disk or one of its partitions is in use, and returns where. In use
+// means mounted, used as swap, or held by another device such as an encrypted volume.
 func FindDiskUse(root fs.FS, d disk.Disk) (string, bool) {
 	names := map[string]bool{"/dev/" + d.Name: true}
 	dirs := []string{"sys/block/" + d.Name}
@@ -173,11 +178,12 @@ func FindDiskUse(root fs.FS, d disk.Disk) (string, bool) {
 	return findMountPoint(root, names)
 }
 
-// findMountPoint compares device numbers, since names in the table may be any.
+// findMountPoint returns the mount point of one of the named devices, or false if none is mounted.
+// It compares device numbers, because the names in the mount table can be arbitrary.
 func findMountPoint(root fs.FS, names map[string]bool) (string, bool) {
 	b, err := fs.ReadFile(root, "proc/self/mountinfo")
 	if err != nil {
-		return "an unknown place", true // better refused
+		return "an unknown place", true // refusing is the safe choice
 	}
 	for line := range strings.Lines(string(b)) {
 		f := strings.Fields(line)

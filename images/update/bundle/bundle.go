@@ -1,6 +1,7 @@
-// Package bundle is the file by which a box gets a new system: a signed list of the
-// files of one slot, and then the files. Nothing in it is used before the signature
-// of the list is verified, and no file before its hash is.
+// Package bundle reads and writes update files, which deliver a new release to a box. A bundle
+// consists of a signed header that lists the files of one A/B slot, followed by those files.
+// Nothing in a bundle is used before the header's signature has been verified, and no file is used
+// before its hash has been verified.
 package bundle
 
 import (
@@ -18,35 +19,35 @@ import (
 	"redhen/provision/wire"
 )
 
-// A bundle is
+// A bundle has the following format:
 //
 //	"redhen update 1\n"
-//	the Header, a frame of CBOR (see provision/wire)
-//	an Ed25519 signature of all before it, behind signingContext; zeros: unsigned
-//	the files in their order, one after the other, as one gzip stream
+//	the Header, as a CBOR frame (see provision/wire)
+//	an Ed25519 signature of signingContext plus all of the above; all zeros if unsigned
+//	the files in header order, concatenated into one gzip stream
 const (
 	magicPrefix    = "redhen update "
 	magicV1        = magicPrefix + "1\n"
 	signingContext = "redhen update file\x00"
 )
 
-// Limits of what is read.
+// Limits on the bundles that are accepted.
 const (
 	MaxHeaderSize    = 256 << 10
 	MaxFiles         = 1500
-	MaxBootFilesSize = 80 << 20 // of all files for the FAT together
+	MaxBootFilesSize = 80 << 20 // total size of all files for the boot partition
 	maxNameLen       = 128
-	maxCmdlineLen    = 2048 // of a kernel's command line, which takes no more
+	maxCmdlineLen    = 2048 // the kernel accepts no longer command line
 )
 
-// RootFileName is the name of the root's squashfs; all other names are below BootFilePrefix, and
-// go to the slot's folder on the FAT.
+// RootFileName is the name of the root squashfs in a bundle. All other names start with
+// BootFilePrefix. Those files go into the slot's directory on the FAT boot partition.
 const (
 	RootFileName   = "root"
 	BootFilePrefix = "boot/"
 )
 
-// The errors of Open and Files.
+// Errors returned by [Open] and [Reader.ReadFiles].
 var (
 	ErrNotBundle    = errors.New("this is no update file")
 	ErrNewerFormat  = errors.New("the update file is of a newer format")
@@ -55,17 +56,17 @@ var (
 	ErrCorrupt      = errors.New("the update file is damaged")
 )
 
-// Header says what a bundle is.
+// Header describes a bundle's release and lists its files.
 type Header struct {
 	Board    layout.Board   `cbor:"1,keyasint"`
-	Release  string         `cbor:"2,keyasint"` // for people
-	Number   uint64         `cbor:"3,keyasint"` // a later release has a larger one
-	Level    uint64         `cbor:"4,keyasint"` // highest format level that the release understands
+	Release  string         `cbor:"2,keyasint"` // human-readable name
+	Number   uint64         `cbor:"3,keyasint"` // increases with each release
+	Level    uint64         `cbor:"4,keyasint"` // highest format level that the release supports
 	Cmdlines KernelCmdlines `cbor:"5,keyasint"`
 	Files    []File         `cbor:"6,keyasint"`
 }
 
-// KernelCmdlines are the kernel's command lines.
+// KernelCmdlines holds the kernel command line for each combination of boot loader and slot.
 type KernelCmdlines struct {
 	UEFISlotA string `cbor:"1,keyasint"`
 	UEFISlotB string `cbor:"2,keyasint"`
@@ -73,7 +74,7 @@ type KernelCmdlines struct {
 	PiSlotB   string `cbor:"4,keyasint,omitempty"`
 }
 
-// ForUEFI is the line for a slot that UEFI starts.
+// ForUEFI returns the command line for slot s on a machine that boots with UEFI.
 func (l KernelCmdlines) ForUEFI(s layout.Slot) string {
 	if s == layout.SlotB {
 		return l.UEFISlotB
@@ -81,7 +82,7 @@ func (l KernelCmdlines) ForUEFI(s layout.Slot) string {
 	return l.UEFISlotA
 }
 
-// ForPi is the line for a slot that the firmware of a Raspberry Pi starts.
+// ForPi returns the command line for slot s on a machine that boots with the Raspberry Pi firmware.
 func (l KernelCmdlines) ForPi(s layout.Slot) string {
 	if s == layout.SlotB {
 		return l.PiSlotB
@@ -89,17 +90,18 @@ func (l KernelCmdlines) ForPi(s layout.Slot) string {
 	return l.PiSlotA
 }
 
-// File is one file of a bundle.
+// File is the header's entry for one file of a bundle.
 type File struct {
 	Name   string   `cbor:"1,keyasint"`
 	Size   int64    `cbor:"2,keyasint"`
 	SHA256 [32]byte `cbor:"3,keyasint"` // SHA-256
 }
 
-// BootPath returns the name below the slot's folder of a file for the FAT.
+// BootPath returns the file's path relative to the slot's directory on the boot partition. It
+// returns false if the file does not belong on the boot partition.
 func (f File) BootPath() (string, bool) { return strings.CutPrefix(f.Name, BootFilePrefix) }
 
-// validate refuses what no box could use.
+// validate returns an error if no box could install a bundle with this header.
 func (h *Header) validate() error {
 	if err := h.Board.Validate(); err != nil {
 		return err
@@ -140,8 +142,8 @@ func (h *Header) validate() error {
 	return nil
 }
 
-// Write writes a bundle, signed with key, or unsigned when that is nil. open gives each
-// file of the header.
+// Write writes a bundle to w. The bundle is signed with key, or unsigned if key is nil. Write calls
+// open to get the content of each file that h lists.
 func Write(w io.Writer, h Header, key ed25519.PrivateKey, open func(name string) (io.ReadCloser, error)) error {
 	if err := h.validate(); err != nil {
 		return fmt.Errorf("write update file: %w", err)
@@ -158,7 +160,7 @@ func Write(w io.Writer, h Header, key ed25519.PrivateKey, open func(name string)
 	if _, err := io.WriteString(w, head.String()+string(sig)); err != nil {
 		return fmt.Errorf("write update file: %w", err)
 	}
-	z, err := gzip.NewWriterLevel(w, gzip.BestSpeed) // the root is compressed already
+	z, err := gzip.NewWriterLevel(w, gzip.BestSpeed) // the root file system is already compressed
 	if err != nil {
 		return fmt.Errorf("write update file: %w", err)
 	}
@@ -173,6 +175,7 @@ func Write(w io.Writer, h Header, key ed25519.PrivateKey, open func(name string)
 	return nil
 }
 
+// copyFile copies the content of f to w and checks it against the size and hash in f.
 func copyFile(w io.Writer, f File, open func(name string) (io.ReadCloser, error)) error {
 	r, err := open(f.Name)
 	if err != nil {
@@ -187,14 +190,14 @@ func copyFile(w io.Writer, f File, open func(name string) (io.ReadCloser, error)
 	return err
 }
 
-// Reader reads a bundle. Its header is verified.
+// Reader reads the files of a bundle whose header has been verified.
 type Reader struct {
 	Header
 	r io.Reader
 }
 
-// Open reads the head of a bundle and verifies that one of keys signed it. The errors
-// are those above, or that of r.
+// Open reads the header of a bundle and verifies that one of keys has signed it. It returns one of
+// this package's Err values, or an error from r.
 func Open(r io.Reader, keys ...ed25519.PublicKey) (*Reader, error) {
 	b := make([]byte, len(magicV1))
 	if _, err := io.ReadFull(r, b); err != nil || !strings.HasPrefix(string(b), magicPrefix) {
@@ -213,7 +216,7 @@ func Open(r io.Reader, keys ...ed25519.PublicKey) (*Reader, error) {
 	}
 	head := &strings.Builder{}
 	head.WriteString(signingContext + magicV1)
-	wire.WriteFrame(head, frame) // never fails: it was a frame
+	wire.WriteFrame(head, frame) // never fails: the frame was just read
 	if err := verifySignature([]byte(head.String()), sig, keys); err != nil {
 		return nil, err
 	}
@@ -239,7 +242,8 @@ func verifySignature(head, sig []byte, keys []ed25519.PublicKey) error {
 	return ErrBadSignature
 }
 
-// classifyReadError tells the end of the file, which is the file's fault, from other errors.
+// classifyReadError returns formatErr if err is nil or shows that the file is at fault, because it
+// ends early or has an oversized frame. It wraps any other error as an I/O error.
 func classifyReadError(err, formatErr error) error {
 	if err == nil || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, wire.ErrTooLarge) {
 		return formatErr
@@ -247,9 +251,9 @@ func classifyReadError(err, formatErr error) error {
 	return fmt.Errorf("read update file: %w", err)
 }
 
-// ReadFiles hands each file to take, in order, and returns nil when all were what the
-// header says. Until then what take got is not to be used: a wrong hash shows at the
-// end of a file. take need not read to the end.
+// ReadFiles calls consume for each file, in order, and returns nil if all files match the header.
+// The caller must not use the data before ReadFiles has returned nil, because a wrong hash is
+// detected only at the end of a file. The consume function does not have to read to the end.
 func (d *Reader) ReadFiles(consume func(f File, data io.Reader) error) error {
 	z, err := gzip.NewReader(d.r)
 	if err != nil {
@@ -272,7 +276,7 @@ func (d *Reader) ReadFiles(consume func(f File, data io.Reader) error) error {
 	return nil
 }
 
-// hashingReader is one file while it is read.
+// hashingReader reads one file of a bundle and computes its hash.
 type hashingReader struct {
 	r         io.Reader
 	remaining int64
@@ -293,6 +297,7 @@ func (c *hashingReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
+// drainAndVerify reads the rest of the file and checks that its hash is want.
 func (c *hashingReader) drainAndVerify(want [32]byte) error {
 	if _, err := io.Copy(io.Discard, c); err != nil {
 		return err

@@ -16,7 +16,7 @@ import (
 	"redhen/images/layout"
 )
 
-// testKey is a signer of tests.
+// testKey derives a deterministic signing key from name.
 func testKey(name string) ed25519.PrivateKey {
 	sum := sha256.Sum256([]byte(name))
 	return ed25519.NewKeyFromSeed(sum[:])
@@ -24,7 +24,7 @@ func testKey(name string) ed25519.PrivateKey {
 
 func publicKey(k ed25519.PrivateKey) ed25519.PublicKey { return k.Public().(ed25519.PublicKey) }
 
-// sampleFiles are the files of a small system.
+// sampleFiles returns the files of a small release, by name.
 func sampleFiles() map[string]string {
 	return map[string]string{
 		"root":                   strings.Repeat("squashfs", 9000),
@@ -57,7 +57,7 @@ func writeBundle(t testing.TB, h Header, files map[string]string, k ed25519.Priv
 	return b.Bytes()
 }
 
-// readBundle returns the files of a bundle.
+// readBundle opens a bundle and returns the contents of its files.
 func readBundle(b []byte, keys ...ed25519.PublicKey) (*Reader, map[string]string, error) {
 	r, err := Open(bytes.NewReader(b), keys...)
 	if err != nil {
@@ -124,7 +124,7 @@ func TestBundle_DetectsBitFlipsAndTruncation(t *testing.T) {
 		b := bytes.Clone(intact)
 		b[i] ^= 0x10
 		_, got, err := readBundle(b, publicKey(testKey("us")))
-		if err == nil && !maps.Equal(got, files) { // padding of the gzip stream means nothing
+		if err == nil && !maps.Equal(got, files) { // a flip in unused bits of the gzip stream is harmless
 			t.Errorf("byte %d of %d was flipped and nothing noticed: %v", i, len(b), got)
 		}
 	}
@@ -211,7 +211,8 @@ func FuzzOpen(f *testing.F) {
 	})
 }
 
-// FuzzHeader gets past the signature.
+// FuzzHeader signs each input, so that the fuzzer gets past the signature check and reaches the
+// header decoder.
 func FuzzHeader(f *testing.F) {
 	files := map[string]string{"root": "r", "boot/vmlinuz": "a kernel"}
 	intact := writeBundle(f, headerFor(files), files, nil)

@@ -17,33 +17,37 @@ import (
 	"redhen/provision/atomicfile"
 )
 
-// ReleaseDir holds the programs of the releases that a box took. All that is known of one stands
-// in its name, so that each step is one rename, which a power cut does not tear:
+// ReleaseDir is the directory that holds the executables of the releases that a box has installed.
+// The whole state of an executable is encoded in its file name. Each state change is therefore a
+// single rename, which is atomic even in a power cut.
 //
-//	redhen-1790000000     the release of that number, which did well
-//	redhen-1795000000+2   one on trial, which may be started two more times
-//	root, new             what is being unpacked
+//	redhen-1790000000     the confirmed release with that number
+//	redhen-1795000000+2   a release on trial, which may be started two more times
+//	root, new             temporary files of a release that is being unpacked
 type ReleaseDir struct {
 	Path           string
-	RunningRelease uint64 // the number of the release that asks
+	RunningRelease uint64 // release number of the calling program
 }
 
-// NewReleaseDir is the folder in a state directory, as the release of a number sees it.
+// NewReleaseDir returns the release directory inside the state directory, as seen by the release
+// with the number running.
 func NewReleaseDir(state string, running uint64) ReleaseDir {
 	return ReleaseDir{filepath.Join(state, "programs"), running}
 }
 
-// maxTrialStarts is how often a program on trial is started: the machine may go off meanwhile.
+// maxTrialStarts is how often a release on trial may be started. It gets several attempts because
+// the machine may be switched off during a trial.
 const maxTrialStarts = 3
 
-// ErrNoExec says that the machine runs no programs from the disk of the state directory.
+// ErrNoExec is returned if the file system of the state directory does not allow programs to be
+// executed.
 var ErrNoExec = errors.New("the state directory is mounted noexec")
 
-// releaseFile is one program in the folder.
+// releaseFile describes one executable in the release directory.
 type releaseFile struct {
 	releaseNumber uint64
 	onTrial       bool
-	startsLeft    uint64 // tries, of one on trial
+	startsLeft    uint64 // remaining starts of a release on trial
 }
 
 func (e releaseFile) fileName() string {
@@ -53,18 +57,19 @@ func (e releaseFile) fileName() string {
 	return fmt.Sprintf("redhen-%d", e.releaseNumber)
 }
 
-// parseReleaseFile takes the names that name gives, and no others.
+// parseReleaseFile parses a file name. It accepts exactly the names that releaseFile.fileName
+// produces.
 func parseReleaseFile(name string) (e releaseFile, ok bool) {
 	number, left, trial := strings.Cut(strings.TrimPrefix(name, "redhen-"), "+")
 	e.onTrial = trial
-	e.releaseNumber, _ = strconv.ParseUint(number, 10, 64) // what is no number gives another name
+	e.releaseNumber, _ = strconv.ParseUint(number, 10, 64) // an invalid number fails the name comparison below
 	e.startsLeft, _ = strconv.ParseUint(left, 10, 64)
 	return e, e.fileName() == name
 }
 
 func (f ReleaseDir) filePath(name string) string { return filepath.Join(f.Path, name) }
 
-// listFiles lists all that is there.
+// listFiles lists all files in the directory. A missing directory counts as empty.
 func (f ReleaseDir) listFiles() ([]fs.DirEntry, error) {
 	files, err := os.ReadDir(f.Path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -73,7 +78,7 @@ func (f ReleaseDir) listFiles() ([]fs.DirEntry, error) {
 	return files, nil
 }
 
-// listReleases lists the programs, the newest first.
+// listReleases lists the executables, newest first.
 func (f ReleaseDir) listReleases() (all []releaseFile, err error) {
 	files, err := f.listFiles()
 	for _, file := range files {
@@ -85,7 +90,8 @@ func (f ReleaseDir) listReleases() (all []releaseFile, err error) {
 	return all, err
 }
 
-// runningFile returns the entry of the release that runs; zero for the installed program.
+// runningFile returns the file of the running release. It returns the zero value if the running
+// release is the installed executable.
 func (f ReleaseDir) runningFile() (releaseFile, error) {
 	all, err := f.listReleases()
 	if i := slices.IndexFunc(all, func(e releaseFile) bool { return e.releaseNumber == f.RunningRelease }); i >= 0 {
@@ -94,13 +100,13 @@ func (f ReleaseDir) runningFile() (releaseFile, error) {
 	return releaseFile{}, err
 }
 
-// OnTrial reports whether the release that runs has yet to be confirmed.
+// OnTrial reports whether the running release still has to be confirmed.
 func (f ReleaseDir) OnTrial() (bool, error) {
 	e, err := f.runningFile()
 	return e.onTrial, err
 }
 
-// Confirm has the release that runs start from now on.
+// Confirm ends the trial of the running release, so that it is started from now on.
 func (f ReleaseDir) Confirm() error {
 	e, err := f.runningFile()
 	if !e.onTrial {
@@ -109,7 +115,7 @@ func (f ReleaseDir) Confirm() error {
 	return atomicfile.Rename(f.filePath(e.fileName()), f.filePath(releaseFile{releaseNumber: e.releaseNumber}.fileName()))
 }
 
-// CheckTrialSupport says why no program could start from here; nil: one can.
+// CheckTrialSupport returns an error if no executable could be started from the directory.
 func (f ReleaseDir) CheckTrialSupport() error {
 	var disk syscall.Statfs_t
 	if err := syscall.Statfs(filepath.Dir(f.Path), &disk); err != nil {
@@ -121,8 +127,9 @@ func (f ReleaseDir) CheckTrialSupport() error {
 	return nil
 }
 
-// WriteRelease unpacks the program of an update file beside the one that runs; all others go. The
-// root is not looked into before its hash is known to be the signed one.
+// WriteRelease unpacks the executable from an update file and stores it next to the running one. It
+// removes all other releases. It does not parse the root file system until its hash has been
+// verified against the signed header.
 func (f ReleaseDir) WriteRelease(d *bundle.Reader) error {
 	if err := f.removeAllButRunning(); err != nil {
 		return fmt.Errorf("make room for a program: %w", err)
@@ -131,7 +138,7 @@ func (f ReleaseDir) WriteRelease(d *bundle.Reader) error {
 	defer os.Remove(root)
 	err := d.ReadFiles(func(file bundle.File, content io.Reader) error {
 		if file.Name != bundle.RootFileName {
-			return nil // the machine has a kernel of its own
+			return nil // the machine has its own kernel
 		}
 		return writeAndSync(root, content, 0o600)
 	})
@@ -148,7 +155,8 @@ func (f ReleaseDir) WriteRelease(d *bundle.Reader) error {
 	return err
 }
 
-// removeAllButRunning leaves a folder with nothing but the program that runs.
+// removeAllButRunning creates the directory if necessary and removes everything in it except the
+// running release.
 func (f ReleaseDir) removeAllButRunning() error {
 	if err := os.MkdirAll(f.Path, 0o700); err != nil {
 		return err
@@ -162,7 +170,8 @@ func (f ReleaseDir) removeAllButRunning() error {
 	return errors.Join(err, atomicfile.SyncDir(filepath.Dir(f.Path)))
 }
 
-// ScheduleTrial has what Fill unpacked start on trial, once the release that runs has ended.
+// ScheduleTrial marks the executable that WriteRelease unpacked as on trial. The supervisor starts
+// it once the running release has exited.
 func (f ReleaseDir) ScheduleTrial(h bundle.Header) error {
 	return atomicfile.Rename(f.filePath("new"), f.filePath(releaseFile{h.Number, true, maxTrialStarts}.fileName()))
 }

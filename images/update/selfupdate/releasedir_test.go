@@ -18,7 +18,7 @@ import (
 	"redhen/images/update/selfupdate/updatetest"
 )
 
-// installUpdate does with an update file what a box does.
+// installUpdate verifies an update file, unpacks it and schedules its trial, as a box does.
 func installUpdate(f selfupdate.ReleaseDir, file []byte) error {
 	d, err := bundle.Open(bytes.NewReader(file), updatetest.NewStamp(0).TrustedKeys...)
 	if err != nil {
@@ -30,7 +30,7 @@ func installUpdate(f selfupdate.ReleaseDir, file []byte) error {
 	return f.ScheduleTrial(d.Header)
 }
 
-// fileNames is all that a folder holds.
+// fileNames returns the names of all files in the release directory, separated by spaces.
 func fileNames(f selfupdate.ReleaseDir) string {
 	var all []string
 	files, _ := os.ReadDir(f.Path)
@@ -40,7 +40,8 @@ func fileNames(f selfupdate.ReleaseDir) string {
 	return strings.Join(all, " ")
 }
 
-// A squashfs has blocks that are compressed, that are not, that are left out, and a tail.
+// The test data covers all kinds of squashfs blocks: compressed, uncompressed, sparse, and a tail
+// fragment.
 func TestWriteRelease_ExtractsExecutableUnchanged(t *testing.T) {
 	noise := make([]byte, 300_000)
 	rand.NewChaCha8([32]byte{}).Read(noise)

@@ -1,10 +1,12 @@
-// Package selfupdate is redhen as one file on an ordinary Linux, and how it follows releases
-// there. The program of a release bears a Stamp. The installed one, which only root can
-// change, is the Starter: it runs the newest that the box has put into its Folder, and
-// goes back from one that does not do well.
+// Package selfupdate updates a redhen that is installed as a single executable on an ordinary Linux
+// system.
 //
-// A starter stays for years while releases come and go, so the form of a stamp and the
-// names in the folder are frozen.
+// The executable of each release carries a [Stamp] that identifies it. The installed executable,
+// which only root can change, acts as the [Supervisor]. It runs the newest release that the box has
+// stored in its [ReleaseDir], and rolls back from a release that fails its trial.
+//
+// A supervisor stays installed for years while releases change. The format of a stamp and the file
+// names in the release directory are therefore frozen.
 package selfupdate
 
 import (
@@ -21,16 +23,17 @@ import (
 	"redhen/images/layout"
 )
 
-// Stamp is what the program of a release says of itself.
+// Stamp is the release metadata that is appended to an executable.
 type Stamp struct {
 	layout.ReleaseInfo
-	TrustedKeys []ed25519.PublicKey `json:"keys"` // whose updates it installs
+	TrustedKeys []ed25519.PublicKey `json:"keys"` // keys that may sign updates
 }
 
-// A stamp follows the last byte of a program, where no loader looks:
+// A stamp is appended after the last byte of an executable, where program loaders ignore it. It
+// consists of:
 //
-//	the Stamp as JSON, of which unknown fields are passed over
-//	the SHA-256 of the program and that JSON
+//	the Stamp as JSON; readers ignore unknown fields
+//	the SHA-256 of the executable and that JSON
 //	the length of the JSON: 2 bytes, big-endian
 //	"redhen stamp 1\n"
 const (
@@ -38,22 +41,23 @@ const (
 	footerSize = int64(sha256.Size + 2 + len(stampMagic))
 )
 
-// The errors of ReadStamp.
+// Errors returned by [ReadStamp].
 var (
 	ErrNoStamp = errors.New("the program is of no release")
 	ErrCorrupt = errors.New("the program is damaged")
 )
 
-// SelfExePath is the file of the program that runs, whatever became of its name.
+// SelfExePath is the path of the running executable. It stays valid if the file is renamed or
+// removed.
 const SelfExePath = "/proc/self/exe"
 
-// stampFooter is the end of a stamped program.
+// stampFooter is the decoded end of a stamped executable.
 type stampFooter struct {
-	jsonStart, jsonEnd int64 // of the JSON
+	jsonStart, jsonEnd int64 // file offsets of the JSON
 	checksum           []byte
 }
 
-// readFooter finds the stamp in a file of a size.
+// readFooter locates the stamp in a file of size bytes.
 func readFooter(r io.ReaderAt, size int64) (stampFooter, error) {
 	if size < footerSize {
 		return stampFooter{}, ErrNoStamp
@@ -72,9 +76,9 @@ func readFooter(r io.ReaderAt, size int64) (stampFooter, error) {
 	return stampFooter{from, to, b[:sha256.Size]}, nil
 }
 
-// ReadStamp returns the stamp of a program after it has seen that every byte is as it was
-// stamped. That finds rot, not forgery: what vouches for a program is the signature of the
-// update file in which it came.
+// ReadStamp verifies the checksum of the executable at path and returns its stamp. The checksum
+// detects corruption, but not forgery. An executable is authenticated by the signature of the
+// update file that delivered it.
 func ReadStamp(path string) (Stamp, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -108,7 +112,7 @@ func readStampFrom(r io.ReaderAt, size int64) (s Stamp, err error) {
 	return s, nil
 }
 
-// ApplyTo returns a program with this stamp, in the place of one that it had.
+// ApplyTo returns a copy of program with the stamp appended. An existing stamp is replaced.
 func (s Stamp) ApplyTo(program []byte) ([]byte, error) {
 	text, err := json.Marshal(s)
 	if err != nil {

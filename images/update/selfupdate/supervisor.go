@@ -13,22 +13,25 @@ import (
 	"redhen/provision/atomicfile"
 )
 
-// Supervisor is to an installed box what boot loader and init are to a card. It is another
-// process than the box, since what is on trial may not even start. All fields are needed.
+// Supervisor selects and runs the release of an installed box, as the boot loader and init do for a
+// box that boots from a card. It runs in a separate process from the box, because a release on
+// trial may not even start. All fields are required.
 type Supervisor struct {
-	Releases      ReleaseDir    // as the installed program sees it
-	InstalledPath string        // that program: it runs while the folder has none that is newer
-	TrialTimeout  time.Duration // for a program on trial to confirm itself
+	Releases      ReleaseDir    // as seen by the installed executable
+	InstalledPath string        // path of the installed executable, which runs if no release is newer
+	TrialTimeout  time.Duration // time for a release on trial to confirm itself
 	Log           *slog.Logger
-	// RunProcess runs a program as the box until it ends, which it is made to when ctx does.
+	// RunProcess runs the executable at path as the box and returns when it exits. It must
+	// terminate the process when ctx is done.
 	RunProcess func(ctx context.Context, path string) error
 }
 
-// ErrWrongOwner says that a state directory is somebody else's, whose programs are not run.
+// ErrWrongOwner is returned if the state directory belongs to another user. The executables in such
+// a directory are not run.
 var ErrWrongOwner = errors.New("the state directory belongs to another user")
 
-// CheckOwner refuses a state directory that belongs to another user: root must not run what
-// the user of the box may have written.
+// CheckOwner returns ErrWrongOwner if the state directory belongs to another user. Root must not
+// run an executable that the box's user may have written.
 func CheckOwner(state string) error {
 	st, err := os.Stat(state)
 	switch {
@@ -42,8 +45,9 @@ func CheckOwner(state string) error {
 	return nil
 }
 
-// Run runs the box, through updates and failed trials, until ctx ends, or until a release that
-// is known to work ends without a next one. It returns how that ended.
+// Run runs the box and restarts it after each update and each failed trial. It returns when ctx is
+// done, or when a confirmed release exits with an error or without having scheduled a newer one.
+// The result is the error from the last run.
 func (s Supervisor) Run(ctx context.Context) error {
 	for {
 		e, path := s.selectRelease()
@@ -59,8 +63,9 @@ func (s Supervisor) Run(ctx context.Context) error {
 	}
 }
 
-// selectRelease returns the newest program that may start, and takes a try of one on trial. Whatever
-// is wrong with the folder, there is the installed program.
+// selectRelease returns the newest release that may be started, and its path. If that release is on
+// trial, it uses up one of its starts. Whatever is wrong with the release directory, it can fall
+// back to the installed executable.
 func (s Supervisor) selectRelease() (releaseFile, string) {
 	all, err := s.Releases.listReleases()
 	if err != nil {
@@ -81,7 +86,8 @@ func (s Supervisor) selectRelease() (releaseFile, string) {
 	return releaseFile{releaseNumber: s.Releases.RunningRelease}, s.InstalledPath
 }
 
-// prepareStart sees that a program is whole, and counts its start.
+// prepareStart verifies the checksum of an executable. If the release is on trial, it also
+// decrements the number of remaining starts.
 func (s Supervisor) prepareStart(e releaseFile) (releaseFile, error) {
 	path := s.Releases.filePath(e.fileName())
 	if _, err := ReadStamp(path); err != nil || !e.onTrial {
@@ -91,10 +97,11 @@ func (s Supervisor) prepareStart(e releaseFile) (releaseFile, error) {
 	return e, atomicfile.Rename(path, s.Releases.filePath(e.fileName()))
 }
 
-// errTrialTimeout ends a program that did not confirm itself in time.
+// errTrialTimeout is the cause for terminating a release that did not confirm itself in time.
 var errTrialTimeout = errors.New("not healthy in time")
 
-// runRelease runs one program. One on trial that is late gets no further try.
+// runRelease runs one executable. A release on trial that exceeds the timeout is removed and gets
+// no further attempt.
 func (s Supervisor) runRelease(ctx context.Context, e releaseFile, path string) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -105,21 +112,21 @@ func (s Supervisor) runRelease(ctx context.Context, e releaseFile, path string) 
 	}).Stop()
 	err := s.RunProcess(ctx, path)
 	if context.Cause(ctx) == errTrialTimeout {
-		s.removeRelease(e) // one that confirmed itself at the last moment has another name by now
+		s.removeRelease(e) // a release confirmed at the last moment has been renamed and stays
 		return errTrialTimeout
 	}
 	return err
 }
 
-// isUnconfirmed reports whether a program that was started on trial still is.
+// isUnconfirmed reports whether a release that was started on trial is still on trial.
 func (s Supervisor) isUnconfirmed(e releaseFile) bool {
 	_, err := os.Stat(s.Releases.filePath(releaseFile{releaseNumber: e.releaseNumber}.fileName()))
 	return e.onTrial && err != nil
 }
 
-// hasPendingUpdate reports whether a later release waits for its trial.
+// hasPendingUpdate reports whether a release newer than e is waiting for its trial.
 func (s Supervisor) hasPendingUpdate(e releaseFile) bool {
-	all, _ := s.Releases.listReleases() // choose tells of it
+	all, _ := s.Releases.listReleases() // selectRelease logs the error
 	return len(all) > 0 && all[0].releaseNumber > e.releaseNumber && all[0].onTrial
 }
 

@@ -19,16 +19,17 @@ import (
 	"redhen/images/update/selfupdate/updatetest"
 )
 
-// fakeMachine has an installed box whose programs are one word each, which says what they do.
+// fakeMachine simulates a computer with an installed box. Each executable consists of one word,
+// which says how the release behaves.
 type fakeMachine struct {
 	t                *testing.T
 	stateDir         string
 	installedRelease uint64
-	pendingUpdates   [][]byte // update files, of which a box that does well takes one
-	startedReleases  []string // the numbers of all that ran
+	pendingUpdates   [][]byte // update files; a healthy release installs the next one
+	startedReleases  []string // numbers of all releases that were started
 }
 
-// runFor lets the machine run for some time, and returns how the starter ended.
+// runFor runs the supervisor for at most d and returns its error.
 func (m *fakeMachine) runFor(d time.Duration) error {
 	path := filepath.Join(m.stateDir, "installed")
 	if err := os.WriteFile(path, updatetest.StampedExecutable(m.t, m.installedRelease, []byte("good")), 0o755); err != nil {
@@ -79,7 +80,7 @@ func (m *fakeMachine) runProcess(ctx context.Context, path string) error {
 func TestSupervisor_RollsBackToWorkingRelease(t *testing.T) {
 	runOneDay := func(m *fakeMachine) { m.runFor(24 * time.Hour) }
 	for _, c := range []struct {
-		name, releases          string // from number 2 on
+		name, releases          string // releases: behaviours of releases 2, 3 and so on
 		scenario                func(*fakeMachine)
 		started, remainingFiles string
 	}{

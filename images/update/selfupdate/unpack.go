@@ -11,12 +11,14 @@ import (
 	"github.com/diskfs/go-diskfs/filesystem/squashfs"
 )
 
-// ExePathInImage is the name of the program in the root of an image. Installed boxes take it from
-// there, so that they and boxes with cards hand each other the same update files.
+// ExePathInImage is the path of the redhen executable in an image's root file system. Installed
+// boxes extract it from there, so they can exchange the same update files with boxes that boot from
+// a card.
 const ExePathInImage = "user/redhen"
 
-// ExtractExecutable copies the program out of the squashfs of a root into a file, which is on the disk
-// and whole when it returns its stamp.
+// ExtractExecutable copies the redhen executable from the squashfs file root to the file to, and
+// returns its stamp. On success the file has been synced to disk and its checksum has been
+// verified.
 func ExtractExecutable(root, to string) (Stamp, error) {
 	if err := copyFromSquashfs(root, to); err != nil {
 		return Stamp{}, fmt.Errorf("unpack program: %w", err)
@@ -46,7 +48,7 @@ func copyFromSquashfs(root, to string) error {
 	return writeAndSync(to, program, 0o755)
 }
 
-// writeAndSync puts a file on the disk.
+// writeAndSync writes content to a file and syncs the file to disk.
 func writeAndSync(path string, content io.Reader, mode fs.FileMode) error {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, mode)
 	if err != nil {

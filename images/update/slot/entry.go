@@ -12,18 +12,19 @@ import (
 	"redhen/images/layout"
 )
 
-// bootEntry is a file that tells systemd-boot of a slot (https://uapi-group.org/specifications/specs/boot_loader_specification).
+// bootEntry is a systemd-boot entry file for one slot
+// (https://uapi-group.org/specifications/specs/boot_loader_specification).
 type bootEntry struct {
-	stem        string // "redhen-4-b": what the count comes after; "redhen-b" on cards of the first images
-	bootCounter string // "+2-1": tries left and made; "": it is confirmed
-	extension   string // ".conf", as the card has it
+	stem        string // file name before the counter: "redhen-4-b", or "redhen-b" in the first release
+	bootCounter string // "+2-1": tries left and tries made; "" if confirmed
+	extension   string // ".conf", in the letter case found on the card
 	slot        layout.Slot
-	generation  uint64 // of two, the larger one is started
+	generation  uint64 // the entry with the highest generation boots
 	content     []byte
 }
 
-// EncodeBootEntry returns the name and the content of a slot's entry. Of two, that of the larger
-// generation is started.
+// EncodeBootEntry returns the file name and the content of a slot's boot entry with the kernel
+// command line cmdline. Of two entries, the one with the higher generation boots.
 func EncodeBootEntry(s layout.Slot, release string, generation uint64, cmdline string) (name string, content []byte) {
 	e := newBootEntry(s, release, generation, cmdline)
 	return path.Base(e.path()), e.content
@@ -32,12 +33,13 @@ func EncodeBootEntry(s layout.Slot, release string, generation uint64, cmdline s
 func newBootEntry(s layout.Slot, release string, generation uint64, cmdline string) bootEntry {
 	e := bootEntry{extension: ".conf", slot: s}
 	e.content = fmt.Appendf(nil, "title redhen %s\nsort-key redhen\nversion 0\noptions %s\n", release, cmdline)
-	// Without this line it is no entry. It is the last, so that half a file starts nothing.
+	// An entry is not valid without the linux line. The line comes last, so that a partly written
+	// file boots nothing.
 	e.content = fmt.Appendf(e.content, "linux /%s/%s\n", s.KernelDir(), layout.KernelFile)
 	return e.withGeneration(generation)
 }
 
-// withGeneration is the entry under another generation.
+// withGeneration returns a copy of the entry with the given generation in its name and content.
 func (e bootEntry) withGeneration(generation uint64) bootEntry {
 	e.stem, e.generation = fmt.Sprintf("redhen-%d-%s", generation, e.slot), generation
 	e.content = versionLineRegexp.ReplaceAll(e.content, fmt.Appendf(nil, "version %d", generation))
@@ -46,29 +48,30 @@ func (e bootEntry) withGeneration(generation uint64) bootEntry {
 
 var versionLineRegexp = regexp.MustCompile(`(?m)^version .*$`)
 
-// path is its name on the FAT.
+// path returns the entry's path on the boot partition.
 func (e bootEntry) path() string {
 	return path.Join(layout.BootEntriesDir, e.stem+e.bootCounter+e.extension)
 }
 
-// isBootable reports whether it starts anything.
+// isBootable reports whether the entry has a linux line, without which it boots nothing.
 func (e bootEntry) isBootable() bool { return bytes.Contains(e.content, []byte("\nlinux ")) }
 
-// asConfirmed is what the entry becomes when its slot is to start from now on.
+// asConfirmed returns the entry that makes e's slot the default from now on. That entry has no boot
+// counter, and its generation is higher than that of the other slot.
 func (e bootEntry) asConfirmed(all bootEntries) bootEntry {
 	e.bootCounter, e.extension = "", ".conf"
 	if newest := all.newestFor(e.slot.Other()); newest.generation >= e.generation {
-		return e.withGeneration(newest.generation + 1) // a person chose it
+		return e.withGeneration(newest.generation + 1) // a user chose this slot in the boot menu
 	}
 	return e.withGeneration(e.generation)
 }
 
-// bootEntries are those of redhen on a card.
+// bootEntries is the list of redhen's boot entries on a card.
 type bootEntries []bootEntry
 
 var entryNameRegexp = regexp.MustCompile(`(?i)^(redhen-(?:(\d{1,18})-)?([ab]))(\+\d+(?:-\d+)?)?(\.conf)$`)
 
-// readBootEntries reads those of a FAT.
+// readBootEntries reads redhen's boot entries from the boot partition.
 func readBootEntries(boot fs.FS) (all bootEntries, err error) {
 	list, err := fs.ReadDir(boot, layout.BootEntriesDir)
 	if err != nil {
@@ -80,15 +83,15 @@ func readBootEntries(boot fs.FS) (all bootEntries, err error) {
 			continue
 		}
 		e := bootEntry{stem: m[1], bootCounter: m[4], extension: m[5], slot: layout.Slot(strings.ToLower(m[3]))}
-		e.content, _ = fs.ReadFile(boot, path.Join(layout.BootEntriesDir, f.Name())) // none: it starts nothing
+		e.content, _ = fs.ReadFile(boot, path.Join(layout.BootEntriesDir, f.Name())) // an unreadable entry counts as not bootable
 		e.generation = max(parseUintOrZero(m[2]), parseGeneration(e.content))
 		all = append(all, e)
 	}
 	return all, nil
 }
 
-// parseGeneration reads the first number of an entry's version, and returns 0 without one. systemd-boot
-// sorts by that number even if the rest of the line is damaged.
+// parseGeneration reads the first number of an entry's version, and returns 0 if there is none.
+// systemd-boot sorts by that number even if the rest of the line is damaged.
 func parseGeneration(content []byte) uint64 {
 	return parseUintOrZero(string(digitsRegexp.Find(versionLineRegexp.Find(content))))
 }
@@ -102,7 +105,7 @@ func parseUintOrZero(s string) uint64 {
 	return 0
 }
 
-// maxGeneration is the largest generation.
+// maxGeneration returns the highest generation of all entries.
 func (all bootEntries) maxGeneration() (last uint64) {
 	for _, e := range all {
 		last = max(last, e.generation)
@@ -110,7 +113,7 @@ func (all bootEntries) maxGeneration() (last uint64) {
 	return last
 }
 
-// newestFor is the newest whole entry of a slot, a zero one when it has none.
+// newestFor returns the newest bootable entry of a slot, or the zero value if the slot has none.
 func (all bootEntries) newestFor(s layout.Slot) (newest bootEntry) {
 	for _, e := range all {
 		if e.slot == s && e.isBootable() && (newest.content == nil || e.generation > newest.generation) {
@@ -120,7 +123,7 @@ func (all bootEntries) newestFor(s layout.Slot) (newest bootEntry) {
 	return newest
 }
 
-// isOnTrial reports whether a slot has entries, and each is counted.
+// isOnTrial reports whether a slot has bootable entries and all of them have a boot counter.
 func (all bootEntries) isOnTrial(s layout.Slot) (trial bool) {
 	for _, e := range all {
 		if e.slot == s && e.isBootable() {
@@ -133,8 +136,9 @@ func (all bootEntries) isOnTrial(s layout.Slot) (trial bool) {
 	return trial
 }
 
-// ReadCmdline returns the kernel's command line of a slot, by the entries of a FAT. On a Raspberry
-// Pi, which needs none, there are only those of its first image: they speak for both slots.
+// ReadCmdline returns the kernel command line of a slot, based on the boot entries on the boot
+// partition. A Raspberry Pi does not use boot entries, so its card has only those of the image that
+// was flashed. If a slot has no entry, its command line is derived from the other slot's.
 func ReadCmdline(boot fs.FS, s layout.Slot) (string, error) {
 	all, err := readBootEntries(boot)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"redhen/images/layout"
 )
 
-// Rule: whatever the entries of redhen on a card are, the next release comes before them.
+// Whatever redhen entries a card already has, the entry of the next release boots first.
 func FuzzTheNextReleaseComesFirst(f *testing.F) {
 	f.Add("redhen-b.conf", "version 2\nlinux /redhen/a/vmlinuz\n", false)
 	f.Add("REDHEN-7-A+2-1.CONF", "sort-key redhen\nversion 09\n\nlinux /redhen/a/vmlinuz\n", true)

@@ -8,16 +8,16 @@ import (
 	"testing/fstest"
 )
 
-// fakeFAT is a FAT in memory, whose power can be cut within any change.
+// fakeFAT is an in-memory boot partition that can simulate a power cut during any change.
 type fakeFAT struct {
 	contents        map[string][]byte
 	rng             *rand.Rand
-	changesUntilCut int // until the power is cut; below 0: it is not
+	changesUntilCut int // changesUntilCut before the power cut; negative for no cut
 }
 
 var _ bootFS = (*fakeFAT)(nil)
 
-// shouldCutPower reports whether the power is cut within this change.
+// shouldCutPower counts one change and reports whether the power is cut during it.
 func (c *fakeFAT) shouldCutPower() bool {
 	c.changesUntilCut--
 	return c.changesUntilCut == -1

@@ -8,19 +8,20 @@ import (
 	"path/filepath"
 )
 
-// bootFS are those of a card's FAT, by their names with slashes.
+// bootFS gives access to the files on a card's FAT boot partition. Names are separated by slashes.
 type bootFS interface {
 	fs.FS
-	// create writes a file that nothing needs yet. When the power is cut, its beginning may be there.
+	// create writes a file that booting does not depend on yet. A power cut may leave a truncated
+	// file.
 	create(name string, content []byte) error
-	// replace writes a file that is needed at all times. When the power is cut, the old content
-	// is there or the new one.
+	// replace atomically writes a file that booting depends on at all times. A power cut leaves
+	// either the old or the new content.
 	replace(name string, content []byte) error
-	// remove removes a file that may be missing.
+	// remove removes a file. A missing file is not an error.
 	remove(name string) error
 }
 
-// mountedFAT is where the FAT is mounted.
+// mountedFAT implements bootFS for a mounted FAT partition. Its value is the mount point.
 type mountedFAT string
 
 var _ bootFS = mountedFAT("")
@@ -53,8 +54,8 @@ func (f mountedFAT) replace(name string, content []byte) error {
 	if err := os.Rename(f.path(tmp), f.path(name)); err != nil {
 		return err
 	}
-	// On a FAT, size and place of a file stand beside its name: until it is synced under the
-	// new one, that leads to nothing.
+	// FAT stores a file's size and location in its directory entry. The new name points to no data
+	// until the file has been synced under that name.
 	file, err := os.Open(f.path(name))
 	if err != nil {
 		return err
@@ -62,8 +63,9 @@ func (f mountedFAT) replace(name string, content []byte) error {
 	return errors.Join(file.Sync(), file.Close(), f.syncDir(name))
 }
 
-// unusedTempName is a name beside that of a file. What a cut left there is not touched: on a FAT it may
-// lead to the very place of the file that it was to replace.
+// unusedTempName returns an unused temporary name next to name. A temporary file that a power cut
+// left behind is never reused, because on FAT it may share its clusters with the file that it was
+// meant to replace.
 func (f mountedFAT) unusedTempName(name string) string {
 	for n := 0; ; n++ {
 		tmp := fmt.Sprintf("%s.%d", name, n)
@@ -80,7 +82,7 @@ func (f mountedFAT) remove(name string) error {
 	return f.syncDir(name)
 }
 
-// syncDir puts the names in the folder of a file on the disk.
+// syncDir syncs the directory that contains the named file.
 func (f mountedFAT) syncDir(name string) error {
 	d, err := os.Open(filepath.Dir(f.path(name)))
 	if err != nil {

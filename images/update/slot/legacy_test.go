@@ -10,13 +10,13 @@ import (
 	"redhen/images/layout"
 )
 
-// legacyUEFILoader does what the boxes of the first images do: their entries bear no generation in
-// their names. They take this release as an update, and so are part of the stories.
+// legacyUEFILoader behaves like the UEFI loader of the first release, whose entry names have no
+// generation. Boxes with that release install this one as an update, so the scenarios include them.
 type legacyUEFILoader struct{ *UEFILoader }
 
 var legacyEntryNameRegexp = regexp.MustCompile(`^redhen-[ab](\+\d(-\d)?)?\.conf$`)
 
-// knownEntries are the entries that they know.
+// knownEntries returns the entries that the first release recognizes.
 func (u legacyUEFILoader) knownEntries() (all bootEntries) {
 	list, err := u.readEntries()
 	for _, e := range list {
@@ -73,7 +73,8 @@ func (u legacyUEFILoader) Restart() error {
 	return u.reboot("")
 }
 
-// legacyPiLoader is the same of a Raspberry Pi: it asks for tryboot.txt whenever that is there.
+// legacyPiLoader behaves like the Raspberry Pi loader of the first release. It requests a tryboot
+// whenever tryboot.txt exists.
 type legacyPiLoader struct{ *PiLoader }
 
 func (p legacyPiLoader) DiscardFailedTrial() error { return nil }
@@ -90,7 +91,7 @@ func (p legacyPiLoader) Restart() error {
 	return p.reboot("0 tryboot")
 }
 
-// noWatchdogPiLoader starts no watchdog.
+// noWatchdogPiLoader is a faulty loader that does not enable the watchdog for a trial boot.
 type noWatchdogPiLoader struct{ *PiLoader }
 
 func (p noWatchdogPiLoader) ScheduleTrial(release, cmdline string) error {
@@ -108,7 +109,7 @@ func removeLines(config string, lines ...string) string {
 	return config
 }
 
-// legacyBootEntry is the entry of a card of the first images.
+// legacyBootEntry returns the boot entry of a card that was flashed with the first release.
 func legacyBootEntry(cmdline string) (name, content string) {
 	return "redhen-a.conf", fmt.Sprintf("title redhen 0.1\nsort-key redhen\nversion 1\nlinux /redhen/a/vmlinuz\noptions %s\n", cmdline)
 }

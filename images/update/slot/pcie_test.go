@@ -10,8 +10,9 @@ import (
 	"redhen/images/layout"
 )
 
-// Rule: a Pi 5 has its connector for NVMe disks on, by a new card or by an update, unless
-// people decided upon it. That holds when the release before wrote the trial's settings.
+// A Pi 5 gets its PCIe connector for NVMe disks enabled, on a new card or through an update, unless
+// the user has configured the connector. This also holds if the previous release wrote the
+// configuration for the trial.
 func TestPiLoader_EnablesPCIeOnPi5(t *testing.T) {
 	const old, on = "os_prefix=redhen/a/\n", "[pi5]\ndtparam=pciex1=on\n[all]\n"
 	for _, c := range []struct {

@@ -13,64 +13,68 @@ import (
 	"redhen/images/layout"
 )
 
-// PiLoader is the firmware of a Raspberry Pi: config.txt names the folder of the system that
-// starts, tryboot.txt that of the one that a restart with the argument "0 tryboot"
-// starts, once
+// PiLoader is the [Loader] for the Raspberry Pi firmware. The file config.txt names the directory
+// of the slot that boots by default. The file tryboot.txt names the slot that boots once after a
+// reboot with the argument "0 tryboot"
 // (https://www.raspberrypi.com/documentation/computers/raspberry-pi.html, "fail-safe OS updates").
 //
-// This half was not tried on hardware: no emulator has this firmware. The stories of the
-// tests run it on a model made from that documentation.
+// This loader has not been tested on hardware, and no emulator has this firmware. The test
+// scenarios run it against a model that is based on that documentation.
 type PiLoader struct {
 	bootFS
 	running    layout.Slot
 	reboot     func(command string) error
-	deviceTree fs.FS // the device tree; nil: it is not asked
+	deviceTree fs.FS // if nil, the hardware is not inspected
 }
 
 var _ Loader = (*PiLoader)(nil)
 
-// NewPiLoader returns the loader whose FAT is mounted at dir.
+// NewPiLoader returns a loader for the boot partition that is mounted at dir.
 func NewPiLoader(dir string, running layout.Slot) *PiLoader {
 	return &PiLoader{bootFS: mountedFAT(dir), running: running, reboot: reboot}
 }
 
-// osPrefixKey is the key in config.txt that says which slot starts.
+// osPrefixKey is the key in config.txt that selects the slot to boot.
 const osPrefixKey = "os_prefix="
 
-// watchdogConfigLines has the firmware start the board's watchdog before the kernel: one that hangs, or
-// whose first program does not take the watchdog over in time, is restarted. The first is for
-// the firmware of before July 2025. The time is long: before, a first start writes up to a
-// gigabyte for the file system of a large card.
+// watchdogConfigLines makes the firmware start the hardware watchdog before the kernel. The board
+// then reboots if the kernel hangs, or if init does not take over the watchdog in time.
+//
+// The first line is for firmware from before July 2025. The timeout is long because, before the
+// watchdog is taken over, a first boot writes up to a gigabyte to create the file system of a large
+// card.
 var watchdogConfigLines = []string{"dtparam=watchdog=on", "kernel_watchdog_timeout=300"}
 
-// pcieConfigLines switches on the PCIe connector of a Raspberry Pi 5, for NVMe disks: the firmware does
-// that only for boards that say what they are (HAT+). It stands first in config.txt, where no filter
-// or overlay is in force, and where whatever people write comes after it and so counts.
+// pcieConfigLines enables the PCIe connector of a Raspberry Pi 5, for NVMe disks. The firmware
+// enables it automatically only for add-on boards that identify themselves (HAT+). These lines come
+// first in config.txt, where no filter or overlay is in effect. Any setting that a user adds then
+// comes later and overrides them.
 const pcieConfigLines = "[pi5]\ndtparam=pciex1=on\n[all]\n"
 
-// pcieSettingRegexp finds a line that switches the connector on or off, by either of its names.
+// pcieSettingRegexp matches a line that enables or disables the PCIe connector under either of its
+// two names.
 var pcieSettingRegexp = regexp.MustCompile(`(?m)^\s*dtparam=(.*,)?(pciex1|nvme)\b`)
 
-// DefaultPiConfig returns the config.txt of a new card.
+// DefaultPiConfig returns the config.txt of a new card that boots slot s.
 func DefaultPiConfig(s layout.Slot) []byte {
 	return fmt.Appendf([]byte(pcieConfigLines), "# redhen changes the next line when it updates itself; what you add below it stays.\n"+
 		"%s%s/\n%s\nkernel=%s\narm_64bit=1\narm_control=0x200\nenable_uart=1\ndisable_splash=1\n",
 		osPrefixKey, s.KernelDir(), strings.Join(watchdogConfigLines, "\n"), layout.KernelFile)
 }
 
-// minTrybootFirmwareDate is the first firmware of a Raspberry Pi 4 that was made for everybody and
-// starts a slot on trial (raspberrypi/rpi-eeprom, release notes of firmware-2711, 2021-04-19).
+// minTrybootFirmwareDate is the build date of the first generally released Raspberry Pi 4 firmware
+// that supports tryboot (raspberrypi/rpi-eeprom, release notes of firmware-2711, 2021-04-19).
 var minTrybootFirmwareDate = time.Date(2021, 3, 18, 0, 0, 0, 0, time.UTC)
 
-// CheckTrialSupport implements Loader. Only the Pi 4 can have firmware of its own that is too old: what
-// older ones start from is on the card, and newer ones were never without it.
+// CheckTrialSupport implements Loader. Only a Pi 4 can have on-board firmware that is too old.
+// Earlier models load their firmware from the card, and later models have always supported tryboot.
 func (p *PiLoader) CheckTrialSupport() error {
 	if !p.hasChip("bcm2711") {
 		return nil
 	}
 	built, err := fs.ReadFile(p.deviceTree, "chosen/bootloader/build-timestamp")
 	if err != nil || len(built) != 4 {
-		return ErrFirmwareTooOld // the oldest do not say
+		return ErrFirmwareTooOld // the oldest firmware reports no build date
 	}
 	if at := time.Unix(int64(binary.BigEndian.Uint32(built)), 0); at.Before(minTrybootFirmwareDate) {
 		return fmt.Errorf("%w: it is from %s", ErrFirmwareTooOld, at.UTC().Format(time.DateOnly))
@@ -78,7 +82,7 @@ func (p *PiLoader) CheckTrialSupport() error {
 	return nil
 }
 
-// hasChip reports whether the board is known to have a processor.
+// hasChip reports whether the device tree shows that the board has the named Broadcom chip.
 func (p *PiLoader) hasChip(name string) bool {
 	if p.deviceTree == nil {
 		return false
@@ -104,7 +108,8 @@ func (p *PiLoader) OnTrial() (bool, error) {
 	return false, nil
 }
 
-// DiscardFailedTrial implements Loader: while tryboot.txt is there, each restart asks for it.
+// DiscardFailedTrial implements Loader. It removes tryboot.txt, because every restart requests a
+// tryboot while that file exists.
 func (p *PiLoader) DiscardFailedTrial() error {
 	if err := p.remove(layout.TrybootTxt); err != nil {
 		return fmt.Errorf("forget the slot that was tried: %w", err)
@@ -139,8 +144,8 @@ func (p *PiLoader) ScheduleTrial(_, cmdline string) error {
 	return nil
 }
 
-// configForSlot returns config.txt as it is, but for the slot, and with the watchdog and a Pi 5's
-// connector where they were not decided upon.
+// configForSlot returns the current config.txt, changed to boot slot s. It adds the settings for
+// the watchdog and for a Pi 5's PCIe connector if the file does not set them either way.
 func (p *PiLoader) configForSlot(s layout.Slot) ([]byte, error) {
 	b, err := fs.ReadFile(p, layout.ConfigTxt)
 	if err != nil {
@@ -168,7 +173,7 @@ func (p *PiLoader) configForSlot(s layout.Slot) ([]byte, error) {
 	return []byte(out.String()), nil
 }
 
-// missingWatchdogLines are the lines about the watchdog that a config.txt lacks.
+// missingWatchdogLines returns those watchdog settings whose keys config does not contain.
 func missingWatchdogLines(config string) (lines string) {
 	for _, line := range watchdogConfigLines {
 		if key := line[:strings.LastIndex(line, "=")+1]; !strings.Contains(config, key) {
@@ -197,7 +202,7 @@ func (p *PiLoader) Confirm() error {
 	return nil
 }
 
-// Restart implements Loader. A slot on trial does not ask for itself again.
+// Restart implements Loader. A slot on trial does not request another tryboot of itself.
 func (p *PiLoader) Restart() error {
 	_, statErr := fs.Stat(p, layout.TrybootTxt)
 	if trial, err := p.OnTrial(); statErr != nil || err != nil || trial {

@@ -7,15 +7,16 @@ import (
 	"redhen/images/layout"
 )
 
-// piFirmwareModel is the firmware of a Raspberry Pi on the FAT of a card, by its documentation:
-// "Fail-safe OS updates (tryboot)", os_prefix, kernel_watchdog_timeout, dtparam=watchdog.
+// piFirmwareModel models how the Raspberry Pi firmware boots from a card. It follows the
+// documentation of "Fail-safe OS updates (tryboot)", os_prefix, kernel_watchdog_timeout and
+// dtparam=watchdog.
 type piFirmwareModel struct {
 	partition    *fakeFAT
-	lacksTryboot bool // from before April 2021: it does not know tryboot
+	lacksTryboot bool // firmware from before April 2021
 }
 
-// boot implements firmware. The flag is cleared before anything is read, so that each other
-// start reads config.txt.
+// boot implements firmwareModel. The firmware clears the tryboot flag before it reads anything, so
+// every other boot reads config.txt.
 func (p *piFirmwareModel) boot(command string, _ *rand.Rand) (s bootedKernel, ok bool) {
 	name := layout.ConfigTxt
 	if command == "0 tryboot" && !p.lacksTryboot {
@@ -24,7 +25,7 @@ func (p *piFirmwareModel) boot(command string, _ *rand.Rand) (s bootedKernel, ok
 	set := p.parseConfig(name)
 	folder := set["os_prefix"]
 	if !p.hasFile(folder+set["kernel"]) || !p.hasFile(folder+deviceTreeFile) {
-		folder = "" // what has no kernel and device tree is no prefix
+		folder = "" // a prefix without a kernel and device tree is ignored
 	}
 	if set["kernel"] == "" || !p.hasFile(folder+set["kernel"]) {
 		return s, false
@@ -36,7 +37,7 @@ func (p *piFirmwareModel) boot(command string, _ *rand.Rand) (s bootedKernel, ok
 	}, true
 }
 
-// deviceTreeFile is the device tree of the board.
+// deviceTreeFile is the name of the board's device tree file.
 const deviceTreeFile = "bcm2711-rpi-4-b.dtb"
 
 func (p *piFirmwareModel) hasFile(name string) bool {
@@ -44,7 +45,7 @@ func (p *piFirmwareModel) hasFile(name string) bool {
 	return exists
 }
 
-// parseConfig are those of a config.txt; the last one counts.
+// parseConfig parses the named config.txt file. The last value of a key wins.
 func (p *piFirmwareModel) parseConfig(name string) map[string]string {
 	set := map[string]string{}
 	for line := range strings.Lines(string(p.partition.contents[name])) {

@@ -5,7 +5,8 @@ import (
 	"unsafe"
 )
 
-// rebootWithCommand restarts with an argument for the firmware (reboot(2), LINUX_REBOOT_CMD_RESTART2).
+// rebootWithCommand reboots and passes command to the firmware (reboot(2),
+// LINUX_REBOOT_CMD_RESTART2).
 func rebootWithCommand(command string) error {
 	b, err := syscall.BytePtrFromString(command)
 	if err != nil {

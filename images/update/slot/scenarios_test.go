@@ -13,50 +13,51 @@ import (
 	"redhen/images/layout"
 )
 
-// firmwareModel is the model of a board's.
+// firmwareModel models the firmware or boot loader of a board.
 type firmwareModel interface {
-	// boot does what the board does when it is switched on, or restarted with a command; false:
-	// it finds nothing to start. With cut it may lose its power on the way.
+	// boot simulates a power-on, or a reboot with the given command. It returns false if it finds
+	// nothing to boot. If cut is not nil, it may simulate a power cut on the way.
 	boot(command string, cut *rand.Rand) (bootedKernel, bool)
 }
 
-// bootedKernel is a kernel that a firmware started.
+// bootedKernel describes the kernel that the firmware has booted.
 type bootedKernel struct {
 	kernel, cmdline string
-	hasWatchdog     bool // the board restarts if it hangs
+	hasWatchdog     bool // the board reboots if the kernel hangs
 }
 
-// powerCut is what ends all that a box does.
+// powerCut is the panic value that simulates a power cut.
 type powerCut struct{}
 
-// fakeRelease is what a slot holds; its kernel says so.
+// fakeRelease describes the release in a slot. It is stored as the content of the slot's kernel
+// file.
 type fakeRelease struct {
 	Kind     string
 	Number   int
-	IsLegacy bool // its program is that of the first images
+	IsLegacy bool // uses the loader code of the first release
 }
 
 // The kinds of releases.
 const (
 	kindGood      = "good"
-	kindUnhealthy = "ill"     // it runs, and is never healthy
-	kindCrashes   = "crashes" // before it does anything; the kernel restarts the box
-	kindHangs     = "hangs"   // before it does anything
-	kindPartial   = "half"    // it is not written to its end
+	kindUnhealthy = "ill"     // runs, but never becomes healthy
+	kindCrashes   = "crashes" // kindCrashes before it does anything; the kernel reboots the box
+	kindHangs     = "hangs"   // kindHangs before it does anything
+	kindPartial   = "half"    // was not written completely
 )
 
-// scenario is the life of one box.
+// scenario simulates one box through a random sequence of updates, reboots and power cuts.
 type scenario struct {
 	partition        *fakeFAT
 	rng              *rand.Rand
 	board            layout.Board
 	model            firmwareModel
 	newLoader        func(*scenario, layout.Slot, fakeRelease) Loader
-	trialBeforeWrite bool // a mistake: a slot is tried before it is filled
+	trialBeforeWrite bool // injected bug: the trial is scheduled before the slot is written
 
-	rebootCommand     string // of the last restart
+	rebootCommand     string // argument of the last reboot
 	workingRelease    fakeRelease
-	trialNumber       int // number of the release that may start beside it
+	trialNumber       int // number of the release that may boot instead of the working one
 	lastReleaseNumber int
 	runningSlot       layout.Slot
 }
@@ -66,7 +67,7 @@ func (s *scenario) reboot(command string) error {
 	return nil
 }
 
-// runUntilPowerCut does something for as long as there is power.
+// runUntilPowerCut calls do and reports whether a simulated power cut interrupted it.
 func (s *scenario) runUntilPowerCut(do func() error) (cut bool, err error) {
 	defer func() {
 		s.partition.changesUntilCut = -1
@@ -79,7 +80,7 @@ func (s *scenario) runUntilPowerCut(do func() error) (cut bool, err error) {
 	return false, do()
 }
 
-// writeSlot fills a slot.
+// writeSlot writes release r into a slot.
 func (s *scenario) writeSlot(to layout.Slot, r fakeRelease) {
 	for name := range s.partition.contents {
 		if path.Dir(name) == to.KernelDir() {
@@ -92,7 +93,7 @@ func (s *scenario) writeSlot(to layout.Slot, r fakeRelease) {
 	s.partition.replace(path.Join(to.KernelDir(), deviceTreeFile), nil)
 }
 
-// install has the release that runs install another one.
+// install has the running release install a new release of the given kind, and boots the box.
 func (s *scenario) install(kind string, cuts bool) error {
 	s.lastReleaseNumber++
 	r, l, other := fakeRelease{Kind: kind, Number: s.lastReleaseNumber}, s.newLoader(s, s.runningSlot, s.workingRelease), s.runningSlot.Other()
@@ -120,7 +121,7 @@ func (s *scenario) install(kind string, cuts bool) error {
 	return nil
 }
 
-// bootUntilServing switches the box on, until a release serves.
+// bootUntilServing boots the box repeatedly until a release is serving.
 func (s *scenario) bootUntilServing(cuts bool) error {
 	for range 40 {
 		var k bootedKernel
@@ -144,7 +145,7 @@ func (s *scenario) bootUntilServing(cuts bool) error {
 	return errors.New("the box restarts for ever")
 }
 
-// runRelease is what a release does once its kernel was started.
+// runRelease simulates what a release does after its kernel has booted.
 func (s *scenario) runRelease(k bootedKernel, cuts bool) (serves bool, err error) {
 	var r fakeRelease
 	fmt.Sscan(string(s.partition.contents[k.kernel]), &r.Kind, &r.Number, &r.IsLegacy)
@@ -164,7 +165,7 @@ func (s *scenario) runRelease(k bootedKernel, cuts bool) (serves bool, err error
 	l := s.newLoader(s, slot, r)
 	trial, err := l.OnTrial()
 	if err != nil || trial && cuts && s.rng.IntN(4) == 0 {
-		return false, err // a cut before it is healthy
+		return false, err // a power cut before the release is healthy
 	}
 	if cuts {
 		s.partition.changesUntilCut = s.rng.IntN(8)
@@ -184,7 +185,8 @@ func (s *scenario) runRelease(k bootedKernel, cuts bool) (serves bool, err error
 	return true, nil
 }
 
-// play lives through some years.
+// play plays a random sequence of events, and then checks that a good release can still be
+// installed.
 func (s *scenario) play() error {
 	if err := s.bootUntilServing(false); err != nil {
 		return err
@@ -194,10 +196,10 @@ func (s *scenario) play() error {
 		before, err := s.workingRelease, error(nil)
 		switch s.rng.IntN(6) {
 		case 0:
-			err = s.bootUntilServing(false) // after a cut
+			err = s.bootUntilServing(false) // boot after a power cut
 		case 1:
 			if !s.workingRelease.IsLegacy {
-				err = errors.Join(s.newLoader(s, s.runningSlot, s.workingRelease).Restart(), s.bootUntilServing(false)) // for a data disk
+				err = errors.Join(s.newLoader(s, s.runningSlot, s.workingRelease).Restart(), s.bootUntilServing(false)) // reboot, as for a data disk
 			}
 		default:
 			if err = s.install(kind, cuts); s.workingRelease.Number > before.Number {
@@ -214,7 +216,8 @@ func (s *scenario) play() error {
 	return s.install(kindGood, false)
 }
 
-// newScenario begins with a new card, or one of the first images.
+// newScenario returns a scenario that starts with a new card. If legacy is true, the card holds the
+// first release.
 func newScenario(seed uint64, board layout.Board, legacy bool) *scenario {
 	rng := rand.New(rand.NewPCG(seed, 16))
 	s := &scenario{partition: &fakeFAT{map[string][]byte{}, rng, -1}, rng: rng, board: board, newLoader: loaderForRelease, runningSlot: layout.SlotA}
@@ -240,7 +243,7 @@ func newScenario(seed uint64, board layout.Board, legacy bool) *scenario {
 	return s
 }
 
-// loaderForRelease is the code that a release brings.
+// loaderForRelease returns the loader implementation that release r contains.
 func loaderForRelease(s *scenario, at layout.Slot, r fakeRelease) Loader {
 	if s.board == layout.AMD64 {
 		u := &UEFILoader{s.partition, at, s.reboot}
@@ -256,8 +259,8 @@ func loaderForRelease(s *scenario, at layout.Slot, r fakeRelease) Loader {
 	return p
 }
 
-// Rule: whatever releases a box gets, and whenever its power is cut, it comes back to one that
-// works, by itself, and the next good one starts.
+// Whatever releases a box gets, and whenever its power is cut, it returns to a working release by
+// itself, and the next good release boots.
 func TestScenarios_AlwaysRecoverToWorkingRelease(t *testing.T) {
 	for _, board := range layout.Boards() {
 		t.Run(string(board), func(t *testing.T) {
@@ -271,9 +274,9 @@ func TestScenarios_AlwaysRecoverToWorkingRelease(t *testing.T) {
 	}
 }
 
-// A box of the first images that took another of them as its first update runs from slot b, and
-// its entry there begins before each of slot a. Once a person has chosen the new release, by the
-// menu that the space bar opens, it comes along, too.
+// A box with the first release whose first update had the same loader code runs from slot b. Its
+// entry for slot b then takes precedence over every entry for slot a. Once a user has chosen the
+// new release in the boot menu, which the space bar opens, that box follows updates again.
 func TestScenarios_StuckLegacyBoxRecoversViaBootMenu(t *testing.T) {
 	for seed := range uint64(50) {
 		s := newScenario(4*seed+1, layout.AMD64, true)
@@ -298,7 +301,8 @@ func TestScenarios_StuckLegacyBoxRecoversViaBootMenu(t *testing.T) {
 	}
 }
 
-// The stories find each mistake that images once had, and some that are easily made.
+// The scenarios detect each bug that earlier images had, and some others that are easy to
+// introduce.
 func TestScenarios_DetectInjectedBugs(t *testing.T) {
 	pi := func(wrap func(*PiLoader) Loader) func(*scenario) {
 		return func(s *scenario) {
@@ -345,12 +349,13 @@ func TestScenarios_DetectInjectedBugs(t *testing.T) {
 	}
 }
 
-// staleTrybootPiLoader leaves tryboot.txt where it is.
+// staleTrybootPiLoader is a faulty loader that does not remove tryboot.txt after a failed trial.
 type staleTrybootPiLoader struct{ *PiLoader }
 
 func (staleTrybootPiLoader) DiscardFailedTrial() error { return nil }
 
-// nonAtomicPiLoader writes over the file that the firmware needs.
+// nonAtomicPiLoader is a faulty loader that overwrites config.txt in place, although the firmware
+// needs that file to boot.
 type nonAtomicPiLoader struct{ *PiLoader }
 
 func (p nonAtomicPiLoader) Confirm() error {
@@ -358,7 +363,7 @@ func (p nonAtomicPiLoader) Confirm() error {
 	return errors.Join(err, p.create(layout.ConfigTxt, b), p.remove(layout.TrybootTxt))
 }
 
-// deviceTree is what the firmware tells the kernel.
+// deviceTree returns the device tree that the firmware passes to the kernel.
 func (p *piFirmwareModel) deviceTree() fstest.MapFS {
 	built := []byte{0x60, 0x8a, 0xda, 0x6d} // 2021-04-29
 	if p.lacksTryboot {
@@ -367,8 +372,8 @@ func (p *piFirmwareModel) deviceTree() fstest.MapFS {
 	return fstest.MapFS{"compatible": {Data: []byte("raspberrypi,4-model-b\x00brcm,bcm2711\x00")}, "chosen/bootloader/build-timestamp": {Data: built}}
 }
 
-// Rule: the model orders entries as systemd-boot 250.5 did in a virtual machine, where the menu
-// showed these names, the one that starts at its end.
+// The model orders entries as systemd-boot 250.5 did in a virtual machine. Its menu showed these
+// names in this order, and the last one boots.
 func TestSystemdBootModel_MatchesRealOrder(t *testing.T) {
 	want := []string{
 		"redhen-4-b+0-3", "redhen-9-a+0-3", "redhen-a", "redhen-a+3", "redhen-b", "redhen-1-a",

@@ -13,24 +13,26 @@ import (
 	"redhen/images/layout"
 )
 
-// systemdBootModel is systemd-boot on the FAT of a card, by its source: src/boot/efi/boot.c of version
-// 250 (config_entry_parse_tries, config_entry_compare, config_default_entry_select) and of
-// later ones, which go by sort-key and version first, and strverscmp_improved.
+// systemdBootModel models how systemd-boot boots from a card. It follows the source of version 250
+// (src/boot/efi/boot.c: config_entry_parse_tries, config_entry_compare,
+// config_default_entry_select), the source of later versions, which order by sort-key and version
+// first, and strverscmp_improved.
 type systemdBootModel struct {
 	partition    *fakeFAT
-	afterV250    bool   // than version 250
-	oneShotEntry string // the variable LoaderEntryOneShot: a person's choice, or bootctl's
+	afterV250    bool   // model a version later than 250
+	oneShotEntry string // LoaderEntryOneShot variable, set by a user or by bootctl
 }
 
-// menuEntry is an entry as systemd-boot sees it.
+// menuEntry is a boot entry as systemd-boot sees it.
 type menuEntry struct {
 	file, id             string
-	triesLeft, triesDone int // -1: it is not counted
+	triesLeft, triesDone int // -1 if the entry has no boot counter
 	kernel, cmdline      string
 	sortKey, version     string
 }
 
-// bootCounterRegexp are the names that bear tries; version 250 reads the last digit of each number.
+// bootCounterRegexp matches entry names that have a boot counter. Version 250 reads only the last
+// digit of each number.
 var bootCounterRegexp = regexp.MustCompile(`^(.*)\+\d*(\d)(?:-\d*(\d))?\.conf$`)
 
 func (b *systemdBootModel) menuEntries() (all []menuEntry) {
@@ -46,7 +48,7 @@ func (b *systemdBootModel) menuEntries() (all []menuEntry) {
 		i := menuEntry{file: file, id: id, triesLeft: -1, triesDone: -1}
 		if m := bootCounterRegexp.FindStringSubmatch(id); m != nil {
 			i.triesLeft, _ = strconv.Atoi(m[2])
-			i.triesDone, _ = strconv.Atoi(m[3]) // none: 0
+			i.triesDone, _ = strconv.Atoi(m[3]) // 0 if absent
 		}
 		for line := range strings.Lines(string(content)) {
 			key, value, _ := strings.Cut(strings.TrimSpace(line), " ")
@@ -70,7 +72,7 @@ func (b *systemdBootModel) menuEntries() (all []menuEntry) {
 	return all
 }
 
-// compare puts first what starts first.
+// compare orders entries so that the one to boot comes first.
 func (b *systemdBootModel) compare(x, y menuEntry) int {
 	if byExhausted := cmp.Compare(boolToInt(x.triesLeft == 0), boolToInt(y.triesLeft == 0)); byExhausted != 0 {
 		return byExhausted
@@ -93,7 +95,8 @@ func boolToInt(b bool) int {
 	return 0
 }
 
-// selectEntry is the entry that starts: that of the variable, that of loader.conf, the first.
+// selectEntry returns the entry to boot. That is the one-shot entry if there is one, otherwise the
+// default from loader.conf, otherwise the first entry.
 func (b *systemdBootModel) selectEntry() (menuEntry, bool) {
 	all, wanted := b.menuEntries(), b.oneShotEntry
 	b.oneShotEntry = ""
@@ -112,8 +115,9 @@ func (b *systemdBootModel) selectEntry() (menuEntry, bool) {
 	return all[0], true
 }
 
-// boot implements firmware. A cut while it counts loses the entry: EDK II gives a file another
-// name by taking it away first (FatPkg/EnhancedFatDxe/Info.c).
+// boot implements firmwareModel. A power cut while the boot counter is being updated loses the
+// entry, because EDK II renames a file by first removing the old name
+// (FatPkg/EnhancedFatDxe/Info.c).
 func (b *systemdBootModel) boot(_ string, cut *rand.Rand) (s bootedKernel, ok bool) {
 	i, ok := b.selectEntry()
 	if !ok {
@@ -131,7 +135,8 @@ func (b *systemdBootModel) boot(_ string, cut *rand.Rand) (s bootedKernel, ok bo
 	return bootedKernel{kernel: i.kernel, cmdline: i.cmdline}, true
 }
 
-// compareVersions is strverscmp_improved: of two, the newer one is the larger.
+// compareVersions implements systemd's strverscmp_improved. The newer of two versions compares as
+// greater.
 func compareVersions(a, b string) int {
 	isIgnored := func(r rune) bool { return !strings.ContainsRune("~-^.", r) && !isDigit(r) && !isLetter(r) }
 	for {

@@ -1,7 +1,9 @@
-// Package slot decides which of a card's two systems starts: the one that is known to
-// work, and once, or a few times, one that is on trial. It changes a few small files on
-// the card's FAT, each by a rename, in an order in which a cut at any moment leaves the
-// system that works.
+// Package slot controls which of the two (A/B) systems on a card boots. Normally that is the
+// confirmed slot, which is known to work. After an update the other slot is on trial: it boots once
+// or a few times, and must confirm itself to stay.
+//
+// The package changes a few small files on the card's FAT boot partition. It orders the changes so
+// that a power cut at any moment leaves the working system bootable.
 package slot
 
 import (
@@ -13,36 +15,38 @@ import (
 	"redhen/images/layout"
 )
 
-// Loader is the boot loader of a box.
+// Loader controls the boot loader of a box.
 type Loader interface {
-	// RunningSlot is the slot that runs.
+	// RunningSlot returns the slot that the box has booted from.
 	RunningSlot() layout.Slot
-	// OnTrial reports whether the running slot has yet to be confirmed.
+	// OnTrial reports whether the running slot still has to be confirmed.
 	OnTrial() (bool, error)
-	// DiscardFailedTrial is to be called once after each start of a slot that is not on trial: what was
-	// tried before, and did not do well, is started by no later restart.
+	// DiscardFailedTrial ensures that no later restart boots a slot that has failed its trial. It
+	// must be called once after each boot of a slot that is not on trial.
 	DiscardFailedTrial() error
-	// CheckTrialSupport says why this board cannot start a slot on trial; nil: it can.
+	// CheckTrialSupport returns an error if this board cannot boot a slot on trial.
 	CheckTrialSupport() error
-	// DisableInactiveSlot has the slot that does not run start no more, so that it can be written.
+	// DisableInactiveSlot makes the slot that is not running unbootable, so that it can be
+	// overwritten.
 	DisableInactiveSlot() error
-	// ScheduleTrial has the slot that does not run, with its kernel and command line in place,
-	// start at the next Restart. Unless it confirms itself, the other one is back then.
+	// ScheduleTrial makes the inactive slot boot on trial at the next Restart, with the kernel
+	// command line cmdline. The slot's kernel must already be in place. Unless the slot then
+	// confirms itself, the box falls back to the slot that is running now.
 	ScheduleTrial(release, cmdline string) error
-	// Confirm has the running slot start from now on.
+	// Confirm makes the running slot the one that boots from now on.
 	Confirm() error
-	// Restart restarts the box, whose programs have been put down. A slot that is on
-	// trial is given up by it: the other one starts.
+	// Restart reboots the box. The caller must have shut down the box's programs. If the running
+	// slot is on trial, Restart abandons it, and the other slot boots.
 	Restart() error
 }
 
-// ErrFirmwareTooOld says that the firmware of the board itself starts no slot on trial.
+// ErrFirmwareTooOld is returned if the board's own firmware cannot boot a slot on trial.
 var ErrFirmwareTooOld = errors.New("the firmware of this board is too old to start a slot on trial")
 
-// ErrNoSlots says that this computer does not run from a card with slots.
+// ErrNoSlots is returned if this computer did not boot from a card with slots.
 var ErrNoSlots = errors.New("this computer does not run from a redhen card")
 
-// Open returns the loader of the running box. The error is ErrNoSlots on other computers.
+// Open returns the loader of the running box. On other computers it returns ErrNoSlots.
 func Open() (Loader, error) {
 	cmdline, err := os.ReadFile("/proc/cmdline")
 	if err != nil {
@@ -60,7 +64,8 @@ func Open() (Loader, error) {
 	return p, nil
 }
 
-// reboot restarts the computer at once.
+// reboot syncs the disks and reboots the computer immediately. A non-empty command is passed to the
+// firmware.
 func reboot(command string) error {
 	syscall.Sync()
 	if command == "" {

@@ -14,7 +14,7 @@ import (
 	"redhen/images/layout"
 )
 
-// newBootDir is a folder as a new card's FAT.
+// newBootDir returns a temporary directory with the contents of a new card's boot partition.
 func newBootDir(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -46,7 +46,7 @@ func readFile(t *testing.T, path ...string) string {
 	return string(b)
 }
 
-// entryFileNames lists the entries.
+// entryFileNames lists the file names of the boot entries.
 func entryFileNames(t *testing.T, dir string) (all []string) {
 	t.Helper()
 	list, err := os.ReadDir(filepath.Join(dir, layout.BootEntriesDir))
@@ -93,7 +93,7 @@ func TestUEFILoader_TrialThenConfirm(t *testing.T) {
 		t.Error("the slot that works is on trial")
 	}
 
-	// The loader counts, in capitals as the case may be.
+	// The boot loader updates the counter, and may write the name in upper case.
 	must(t, os.Rename(filepath.Join(dir, layout.BootEntriesDir, "redhen-2-b+3.conf"), filepath.Join(dir, layout.BootEntriesDir, "REDHEN-2-B+2-1.CONF")))
 	b := NewUEFILoader(dir, layout.SlotB)
 	if !mustOnTrial(t, b) {
@@ -103,7 +103,7 @@ func TestUEFILoader_TrialThenConfirm(t *testing.T) {
 	if mustOnTrial(t, b) {
 		t.Error("a confirmed slot is on trial")
 	}
-	must(t, b.Confirm()) // again
+	must(t, b.Confirm()) // confirming again is harmless
 	must(t, b.ScheduleTrial("0.3", "root=a"))
 	if got, want := entryFileNames(t, dir), []string{"debian.conf", "redhen-2-b.conf", "redhen-3-a+3.conf"}; !slices.Equal(got, want) {
 		t.Errorf("entries %q, want %q", got, want)
@@ -115,7 +115,7 @@ func TestUEFILoader_TrialThenConfirm(t *testing.T) {
 
 func TestUEFILoader_DisablesOnlyInactiveSlot(t *testing.T) {
 	dir := newBootDir(t)
-	writeFile(t, filepath.Join(dir, layout.BootEntriesDir, "redhen-b+0-3.conf"), "version 8\n") // it failed
+	writeFile(t, filepath.Join(dir, layout.BootEntriesDir, "redhen-b+0-3.conf"), "version 8\n") // an entry that failed its trial
 	a := NewUEFILoader(dir, layout.SlotA)
 	must(t, a.DisableInactiveSlot())
 	must(t, a.DisableInactiveSlot())
@@ -177,7 +177,7 @@ func TestPiLoader_TrialThenConfirm(t *testing.T) {
 	if err := b.DisableInactiveSlot(); err == nil {
 		t.Error("the only slot that is known to work was cleared")
 	}
-	must(t, a.ScheduleTrial("0.2", "root=b")) // Clear took the file away
+	must(t, a.ScheduleTrial("0.2", "root=b")) // DisableInactiveSlot removed tryboot.txt
 	must(t, b.Confirm())
 	if got := readFile(t, dir, layout.ConfigTxt); got != want {
 		t.Errorf("config.txt %q, want %q", got, want)
@@ -218,7 +218,8 @@ func TestOpen_FailsWithoutSlots(t *testing.T) {
 	}
 }
 
-// Rule: what a cut left beside a file on a FAT may share its place, and is never written to.
+// A temporary file that a power cut left on a FAT partition may share its clusters with the real
+// file, so it is never written to.
 func TestReplace_SkipsLeftoverTempFile(t *testing.T) {
 	dir := t.TempDir()
 	writeFile(t, filepath.Join(dir, "config.txt"), "old")
@@ -229,7 +230,7 @@ func TestReplace_SkipsLeftoverTempFile(t *testing.T) {
 	}
 }
 
-// Rule: a Raspberry Pi 4 whose own firmware starts no slot on trial is seen, and no other board.
+// A Raspberry Pi 4 whose firmware lacks tryboot is detected, and no other board is rejected.
 func TestPiLoader_DetectsFirmwareWithoutTryboot(t *testing.T) {
 	built := func(at time.Time) []byte { return binary.BigEndian.AppendUint32(nil, uint32(at.Unix())) }
 	recent, old := built(time.Date(2021, 4, 29, 16, 11, 25, 0, time.UTC)), built(time.Date(2020, 9, 3, 12, 11, 43, 0, time.UTC))
@@ -257,7 +258,8 @@ func TestPiLoader_DetectsFirmwareWithoutTryboot(t *testing.T) {
 	}
 }
 
-// Rule: the watchdog comes to cards that lack it, above what people added, and stays off where they said so.
+// An update adds the watchdog settings to cards that lack them, above the lines that users added.
+// The watchdog stays off if a user disabled it.
 func TestPiLoader_AddsWatchdogSettings(t *testing.T) {
 	for config, want := range map[string]string{
 		"os_prefix=redhen/a/\n[pi4]\nx=1\n":                  "os_prefix=redhen/b/\ndtparam=watchdog=on\nkernel_watchdog_timeout=300\n[pi4]\nx=1\n",
@@ -272,7 +274,7 @@ func TestPiLoader_AddsWatchdogSettings(t *testing.T) {
 	}
 }
 
-// Rule: what a person had start by hand, and does well, starts from then on.
+// A slot that a user booted by hand and that becomes healthy is the default from then on.
 func TestUEFILoader_ConfirmsManuallyChosenSlot(t *testing.T) {
 	dir := newBootDir(t)
 	failed, newer := newBootEntry(layout.SlotB, "0.2", 2, "root=b"), newBootEntry(layout.SlotA, "0.3", 5, "root=a")

@@ -7,10 +7,11 @@ import (
 	"redhen/images/layout"
 )
 
-// UEFILoader is systemd-boot with boot counting (https://systemd.io/AUTOMATIC_BOOT_ASSESSMENT):
-// the name of an entry bears how often it may still be tried. Entries without tries left
-// come last. Of the others, version 250 starts the one whose file name is the largest, and
-// later ones that with the largest version, so that both bear the entry's generation.
+// UEFILoader is the [Loader] for systemd-boot with boot counting
+// (https://systemd.io/AUTOMATIC_BOOT_ASSESSMENT). The file name of an entry records how many more
+// times it may be tried, and entries with no tries left sort last. Among the other entries, version
+// 250 boots the one with the highest file name, and later versions boot the one with the highest
+// version field. The entry's generation is therefore stored in both places.
 type UEFILoader struct {
 	bootFS
 	running layout.Slot
@@ -19,11 +20,11 @@ type UEFILoader struct {
 
 var _ Loader = (*UEFILoader)(nil)
 
-// maxTrialBoots is how often a slot on trial is started before it is given up: a power cut
-// uses one up, too. systemd-boot 250 reads only one digit.
+// maxTrialBoots is how often a slot on trial is booted before it is abandoned. A power cut also
+// uses up an attempt. systemd-boot 250 reads only one digit of the count.
 const maxTrialBoots = 3
 
-// NewUEFILoader returns the loader whose FAT is mounted at dir.
+// NewUEFILoader returns a loader for the boot partition that is mounted at dir.
 func NewUEFILoader(dir string, running layout.Slot) *UEFILoader {
 	return &UEFILoader{mountedFAT(dir), running, reboot}
 }
@@ -45,7 +46,8 @@ func (u *UEFILoader) OnTrial() (bool, error) {
 	return all.isOnTrial(u.running), nil
 }
 
-// DiscardFailedTrial implements Loader: of what did not do well, the tries are used up.
+// DiscardFailedTrial implements Loader. It has nothing to do, because a slot that failed its trial
+// has no tries left.
 func (u *UEFILoader) DiscardFailedTrial() error { return nil }
 
 // DisableInactiveSlot implements Loader.
@@ -84,7 +86,8 @@ func (u *UEFILoader) ScheduleTrial(release, cmdline string) error {
 	return nil
 }
 
-// Confirm implements Loader. The slot gets a new entry before it loses the counted one.
+// Confirm implements Loader. It creates the slot's permanent entry before it removes the entry with
+// the boot counter.
 func (u *UEFILoader) Confirm() error {
 	all, err := u.readEntries()
 	if err != nil || !all.isOnTrial(u.running) {
@@ -97,7 +100,8 @@ func (u *UEFILoader) Confirm() error {
 	return u.removeTrialEntries(all, "")
 }
 
-// removeTrialEntries removes the entries of the running slot that are on trial, but for one.
+// removeTrialEntries removes the running slot's entries that have a boot counter, except for the
+// one at the path except.
 func (u *UEFILoader) removeTrialEntries(all bootEntries, except string) error {
 	for _, e := range all {
 		if e.slot == u.running && e.bootCounter != "" && e.path() != except {
@@ -111,10 +115,10 @@ func (u *UEFILoader) removeTrialEntries(all bootEntries, except string) error {
 
 // Restart implements Loader.
 func (u *UEFILoader) Restart() error {
-	return errors.Join(u.abandonTrial(), u.reboot("")) // without the first its tries run out
+	return errors.Join(u.abandonTrial(), u.reboot("")) // if abandoning fails, the tries run out anyway
 }
 
-// abandonTrial leaves the running slot no tries, if it is on trial.
+// abandonTrial sets the remaining tries of the running slot to zero if the slot is on trial.
 func (u *UEFILoader) abandonTrial() error {
 	all, err := u.readEntries()
 	if err != nil || !all.isOnTrial(u.running) {

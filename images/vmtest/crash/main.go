@@ -1,4 +1,4 @@
-// Command crash stands in for a redhen that does not start, in tests of updates.
+// Command crash replaces redhen in update tests. It simulates a release that fails to start.
 package main
 
 import "os"

@@ -1,5 +1,5 @@
-// Command deaf stands in for a redhen that hangs, in tests: at first after half a minute,
-// started again at once, and not any more when the box was restarted.
+// Command hang replaces redhen in watchdog tests. Its first run hangs after half a minute, and its
+// second run hangs immediately. Later runs, which follow the reboot of the box, do not hang.
 package main
 
 import (
@@ -12,8 +12,8 @@ import (
 )
 
 func main() {
-	const runCountFile = layout.DataDir + "/runs" // a byte for each
-	earlier, _ := os.ReadFile(runCountFile)       // none at first
+	const runCountFile = layout.DataDir + "/runs" // holds one byte per run
+	earlier, _ := os.ReadFile(runCountFile)       // missing on the first run
 	if err := os.WriteFile(runCountFile, append(earlier, '.'), 0o600); err != nil {
 		os.Exit(1)
 	}

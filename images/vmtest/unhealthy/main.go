@@ -1,4 +1,5 @@
-// Command ill stands in for a redhen that runs and is never healthy, in tests of updates.
+// Command unhealthy replaces redhen in update tests. It simulates a release that runs but never
+// becomes healthy.
 package main
 
 import (

@@ -18,15 +18,16 @@ import (
 	"redhen/images/build/debian"
 )
 
-// debianKernel is Debian's, with the modules that the lab wants in the order in which they are
-// loaded. A module that is built in is none.
+// debianKernel is Debian's kernel together with the modules that the lab needs. Modules that are
+// built into the kernel are not listed.
 type debianKernel struct {
-	imagePath string // of the kernel
+	imagePath string // imagePath of the kernel image
 	loadOrder []string
-	modules   map[string][]byte // by name without ending
+	modules   map[string][]byte // by name, without the file extension
 }
 
-// requiredModules are the modules that the lab asks for; what they need comes by itself.
+// requiredModules returns the modules that the lab needs. Their dependencies are added
+// automatically.
 func requiredModules() []string {
 	return []string{
 		"virtio_pci", "virtio_blk", "virtio_rng", "squashfs", "ext4", "crc32c_generic", "vfat", "nls_cp437", "nls_ascii", "nls_utf8", "nls_iso8859-1",
@@ -34,7 +35,8 @@ func requiredModules() []string {
 	}
 }
 
-// fetchKernel gets the kernel into a folder, once.
+// fetchKernel downloads and unpacks Debian's kernel into dir, unless an earlier call has done so,
+// and reads its modules.
 func fetchKernel(ctx context.Context, dir string) (*debianKernel, error) {
 	done := filepath.Join(dir, "done")
 	if _, err := os.Stat(done); err != nil {
@@ -70,7 +72,7 @@ func fetchKernel(ctx context.Context, dir string) (*debianKernel, error) {
 	return k, k.collectModules(dir)
 }
 
-// collectModules finds the wanted modules and what they need.
+// collectModules finds and reads the required modules and their dependencies below dir.
 func (k *debianKernel) collectModules(dir string) error {
 	files := map[string]string{}
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
@@ -95,7 +97,7 @@ func (k *debianKernel) collectModules(dir string) error {
 
 func normalizeModuleName(s string) string { return strings.ReplaceAll(s, "-", "_") }
 
-// addModule adds a module after those that it needs.
+// addModule reads a module and adds it to the load order after its dependencies.
 func (k *debianKernel) addModule(name string, files map[string]string) error {
 	path, ok := files[name]
 	if _, have := k.modules[name]; have || !ok {
@@ -128,7 +130,8 @@ func (k *debianKernel) addModule(name string, files map[string]string) error {
 	return nil
 }
 
-// moduleDependencies reads from a module which others it needs.
+// moduleDependencies returns the names of the modules that a module depends on, from its .modinfo
+// section.
 func moduleDependencies(module []byte) ([]string, error) {
 	f, err := elf.NewFile(bytes.NewReader(module))
 	if err != nil {
@@ -150,7 +153,7 @@ func moduleDependencies(module []byte) ([]string, error) {
 	return nil, nil
 }
 
-// cpioArchive writes files as the kernel takes its first root: cpio, "newc"
+// cpioArchive builds an initramfs in the cpio "newc" format
 // (linux/Documentation/driver-api/early-userspace/buffer-format.rst).
 type cpioArchive struct {
 	bytes.Buffer
@@ -162,6 +165,7 @@ const (
 	executableMode = 0o100755
 )
 
+// addFile adds an executable file and any missing parent directories.
 func (a *cpioArchive) addFile(name string, content []byte) {
 	for i, r := range name {
 		if dir := name[:i]; r == '/' && !a.writtenDirs[dir] {
@@ -182,7 +186,7 @@ func (a *cpioArchive) writeEntry(name string, mode int, content []byte) {
 
 func (a *cpioArchive) pad() { a.Write(make([]byte, -a.Len()&3)) }
 
-// finish ends the archive.
+// finish appends the trailer and returns the archive.
 func (a *cpioArchive) finish() []byte {
 	a.writeEntry("TRAILER!!!", 0, nil)
 	return a.Bytes()

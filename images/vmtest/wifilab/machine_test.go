@@ -20,7 +20,7 @@ import (
 	"redhen/images/vmtest"
 )
 
-// labVM is the machine that runs.
+// labVM is the running virtual machine and the serial connection to its simulator.
 type labVM struct {
 	t       *testing.T
 	serial  net.Conn
@@ -28,7 +28,7 @@ type labVM struct {
 	dir     string
 }
 
-// startLab bakes an image, and starts its box in the street.
+// startLab builds an image and boots it next to the simulator.
 func startLab(t *testing.T) *labVM {
 	t.Helper()
 	for _, missing := range []string{vmtest.MissingDependency(layout.AMD64), debian.MissingPrerequisite()} {
@@ -57,8 +57,8 @@ func startLab(t *testing.T) *labVM {
 	return startQEMU(t, dir, disk, k.imagePath, initramfs)
 }
 
-// buildOrReuseImage returns a root as a folder and its image: those that the tests of vmtest left in
-// REDHEN_VM_KEPT, or new ones in dir.
+// buildOrReuseImage returns the paths of an unpacked root file system and of its disk image. It
+// reuses those that the vmtest tests left in REDHEN_VM_KEPT, or builds new ones in dir.
 func buildOrReuseImage(t *testing.T, dir string) (tree, image string) {
 	t.Helper()
 	if keepDir := os.Getenv("REDHEN_VM_KEPT"); keepDir != "" {
@@ -81,7 +81,8 @@ func buildOrReuseImage(t *testing.T, dir string) (tree, image string) {
 	return tree, image
 }
 
-// buildInitramfs is what the machine starts from: the street, its programs, the modules.
+// buildInitramfs returns the initramfs that the machine boots from. It contains the simulator, the
+// programs that the simulator runs, and the kernel modules.
 func buildInitramfs(t *testing.T, k *debianKernel, tree string) []byte {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "street")
@@ -120,7 +121,7 @@ func buildInitramfs(t *testing.T, k *debianKernel, tree string) []byte {
 	return a.finish()
 }
 
-// startQEMU starts QEMU; it ends with the test.
+// startQEMU starts QEMU and waits for the simulator. QEMU is killed when the test ends.
 func startQEMU(t *testing.T, dir, disk, kernel, initramfs string) *labVM {
 	t.Helper()
 	console, socket := filepath.Join(dir, "console"), filepath.Join(dir, "line")
@@ -136,7 +137,7 @@ func startQEMU(t *testing.T, dir, disk, kernel, initramfs string) *labVM {
 	l := &labVM{t: t, dir: dir}
 	t.Cleanup(func() {
 		cmd.Process.Kill()
-		cmd.Wait() // it was killed
+		cmd.Wait() // returns an error because QEMU was killed
 		if l.serial != nil {
 			l.serial.Close()
 		}
@@ -166,7 +167,7 @@ func startQEMU(t *testing.T, dir, disk, kernel, initramfs string) *labVM {
 	return l
 }
 
-// send has the street do something.
+// send sends a request to the simulator and returns the response.
 func (l *labVM) send(o Request) Response {
 	l.t.Helper()
 	b, err := json.Marshal(o)
@@ -187,7 +188,7 @@ func (l *labVM) send(o Request) Response {
 	return a
 }
 
-// mustSend is do for what has to succeed.
+// mustSend is like send, but fails the test if the request fails.
 func (l *labVM) mustSend(o Request) Response {
 	l.t.Helper()
 	a := l.send(o)
@@ -197,13 +198,13 @@ func (l *labVM) mustSend(o Request) Response {
 	return a
 }
 
-// redhenLogTail is the end of what redhen said.
+// redhenLogTail returns the end of redhen's log.
 func (l *labVM) redhenLogTail() string {
 	a := l.send(Request{Do: "log", URL: "/user/redhen"})
 	return a.Text[max(0, len(a.Text)-6000):] + a.Err
 }
 
-// pollUntil repeats an order until its answer is as wanted.
+// pollUntil repeats a request until the response satisfies cond.
 func (l *labVM) pollUntil(what string, timeout time.Duration, o Request, cond func(Response) bool) Response {
 	l.t.Helper()
 	begin := time.Now()

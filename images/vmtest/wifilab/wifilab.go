@@ -1,40 +1,49 @@
-// Package wifilab tries a box's Wi-Fi on simulated radios: the root of a real image runs
-// in a virtual machine under Debian's kernel, which has them, unlike the kernel of the
-// image; around it, in a network namespace of its own, the street opens networks and
-// plays a phone.
+// Package wifilab tests a box's Wi-Fi on simulated radios (mac80211_hwsim). The root file system of
+// a real image runs in a virtual machine under Debian's kernel, because the image's own kernel has
+// no simulated radios. In a separate network namespace of the same machine, a simulator (command
+// labinit) runs access points and acts as a phone.
 package wifilab
 
-// NumRadios of the lab's machine: the box has the first, the street the others. A network
-// on radio n has the addresses 10.0.n.x.
+// The radios of the lab's machine. The box has the first radio, and the simulator has the others. A
+// network on radio n uses the addresses 10.0.n.x.
 const (
 	NumRadios  = 5
 	PhoneRadio = 4
 )
 
-// ReadyLine is the line that the street says first: before it, the line is not the street's.
+// ReadyLine is the first line that the simulator writes to the serial port. Anything before it
+// comes from another source.
 const ReadyLine = "the street is there"
 
-// Request is what the street is to do.
+// Request is a command for the simulator.
 type Request struct {
-	// Do is open, close: a network on Radio. scan: the names in reach. join, leave: the
-	// phone. lookup: the address of the name URL. get, post: a page. kill: the
-	// box's program of the name URL. read: the box's file URL. log: what the box's program URL said.
-	// radio: what the kernel says of the box's radio. doze: it saves power, as real ones do from the start.
+	// Do is one of the following actions:
+	//
+	//   - open, close: start or stop an access point on Radio.
+	//   - scan: list the SSIDs in range.
+	//   - join, leave: connect the phone to a network, or disconnect it.
+	//   - lookup: resolve the host name in URL.
+	//   - get, post: request the page at URL.
+	//   - kill: kill the box's program whose name is in URL.
+	//   - read: read the box's file whose path is in URL.
+	//   - log: return the log of the box's program whose path is in URL.
+	//   - radio: return the state of the box's radio as the kernel reports it.
+	//   - doze: enable power saving on the box's radio, which real radios do by default.
 	Do    string
 	Radio int               `json:",omitempty"`
 	SSID  string            `json:",omitempty"`
-	Lines string            `json:",omitempty"` // of hostapd's or wpa_supplicant's settings
+	Lines string            `json:",omitempty"` // configuration lines for hostapd or wpa_supplicant
 	URL   string            `json:",omitempty"`
 	Form  map[string]string `json:",omitempty"`
 }
 
-// Response is what came of an Order.
+// Response is the simulator's result for a Request.
 type Response struct {
 	Err      string   `json:",omitempty"`
 	Names    []string `json:",omitempty"`
-	Code     int      `json:",omitempty"` // of a page
+	Code     int      `json:",omitempty"` // HTTP status code
 	Location string   `json:",omitempty"`
 	Text     string   `json:",omitempty"`
-	Country  string   `json:",omitempty"` // whose rules radios go by; 00: none
-	Dozes    bool     `json:",omitempty"` // the box's radio saves power
+	Country  string   `json:",omitempty"` // regulatory domain of the radios; "00" means none
+	Dozes    bool     `json:",omitempty"` // whether the box's radio is in power-saving mode
 }

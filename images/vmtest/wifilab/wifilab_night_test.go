@@ -19,21 +19,22 @@ const (
 	atticPassphrase = "battery staple"
 )
 
-// Locks of networks, as hostapd's settings have them.
+// Security settings of access points, as hostapd configuration lines.
 const (
 	wpa2Config     = "wpa=2\nwpa_key_mgmt=WPA-PSK\nrsn_pairwise=CCMP\nwpa_passphrase="
-	mixedWPAConfig = "wpa=3\nwpa_key_mgmt=WPA-PSK\nwpa_pairwise=TKIP\nrsn_pairwise=CCMP\nwpa_passphrase=" // WPA and WPA2: TKIP for the group
+	mixedWPAConfig = "wpa=3\nwpa_key_mgmt=WPA-PSK\nwpa_pairwise=TKIP\nrsn_pairwise=CCMP\nwpa_passphrase=" // WPA and WPA2, with TKIP as the group cipher
 	wpa3Config     = "wpa=2\nwpa_key_mgmt=SAE\nrsn_pairwise=CCMP\nieee80211w=2\nsae_password="
 )
 
-// TestWifi_HotspotSetupAndNetworkChanges is a box's life with Wi-Fi: its own network first, then those around it.
+// TestWifi_HotspotSetupAndNetworkChanges sets up a box through its own hotspot and then moves it
+// through several Wi-Fi networks.
 func TestWifi_HotspotSetupAndNetworkChanges(t *testing.T) {
 	l := startLab(t)
 	name := l.waitForHotspot(defaultTimeout)
 	l.checkUnclaimedHotspot(name)
 	l.claimBox()
 	l.checkClaimedHotspot()
-	l.checkRadio("00", false) // as on a Raspberry Pi, the kernel has looked for the rules of countries before it had the root
+	l.checkRadio("00", false) // as on a Pi, the kernel looked for the regulatory database before it had a root
 	l.submitWifiField(hotspot.PortalURL, "country", "DE")
 
 	l.mustSend(Request{Do: "open", Radio: 1, SSID: "Home", Lines: wpa2Config + homePassphrase})
@@ -57,7 +58,7 @@ func TestWifi_HotspotSetupAndNetworkChanges(t *testing.T) {
 	l.selectNetwork(home, "Attic", atticPassphrase, "")
 	l.mustSend(Request{Do: "doze"})
 	l.checkRadio("DE", true)
-	l.mustSend(Request{Do: "close", Radio: 1}) // the second of those that it knows
+	l.mustSend(Request{Do: "close", Radio: 1}) // the box must switch to the second network that it knows
 	attic := l.waitForBox(2)
 	l.checkRadio("GB", false)
 
@@ -73,10 +74,10 @@ func TestWifi_HotspotSetupAndNetworkChanges(t *testing.T) {
 	l.mustSend(Request{Do: "close", Radio: 3})
 	green := l.waitForBox(1)
 
-	l.logIn(green) // the kernel has joined this one alone, and is still on it when it is forgotten
+	l.logIn(green) // the kernel joined this network by itself, and is still on it when it is forgotten
 	l.mustSend(Request{Do: "open", Radio: 2, SSID: "Yard"})
 	l.selectNetwork(green, "Yard", "", "")
-	l.send(Request{Do: "post", URL: green + "wifi", Form: map[string]string{"forget": "Green"}}) // the box may leave before it answers
+	l.send(Request{Do: "post", URL: green + "wifi", Form: map[string]string{"forget": "Green"}}) // the box may leave the network before it responds
 	l.waitForBox(2)
 	l.checkRadio("GB", false)
 
@@ -88,7 +89,8 @@ func TestWifi_HotspotSetupAndNetworkChanges(t *testing.T) {
 	}
 }
 
-// checkRadio checks what the kernel says of the box's radio.
+// checkRadio checks the regulatory domain and the power-saving state that the kernel reports for
+// the box's radio.
 func (l *labVM) checkRadio(country string, powerSave bool) {
 	l.t.Helper()
 	if a := l.mustSend(Request{Do: "radio"}); a.Country != country || a.Dozes != powerSave {
@@ -96,7 +98,7 @@ func (l *labVM) checkRadio(country string, powerSave bool) {
 	}
 }
 
-// submitWifiField sends one field on the page about Wi-Fi.
+// submitWifiField submits one form field on the Wi-Fi settings page.
 func (l *labVM) submitWifiField(base, field, value string) {
 	l.t.Helper()
 	if a := l.mustSend(Request{Do: "post", URL: base + "wifi", Form: map[string]string{field: value}}); a.Code != 303 {
@@ -104,7 +106,7 @@ func (l *labVM) submitWifiField(base, field, value string) {
 	}
 }
 
-// waitForHotspot waits until the box's own network is in reach, and returns its name.
+// waitForHotspot waits until the box's setup hotspot is in range, and returns its SSID.
 func (l *labVM) waitForHotspot(timeout time.Duration) string {
 	l.t.Helper()
 	isHotspot := func(name string) bool { return regexp.MustCompile(`^redhen-[0-9A-F]{4}$`).MatchString(name) }
@@ -112,8 +114,8 @@ func (l *labVM) waitForHotspot(timeout time.Duration) string {
 	return a.Names[slices.IndexFunc(a.Names, isHotspot)]
 }
 
-// checkUnclaimedHotspot is a phone at a fresh box without a screen: the network is open, and the
-// page opens by itself.
+// checkUnclaimedHotspot connects the phone to the hotspot of an unclaimed box without a screen. The
+// network must be open, and the captive portal probes must redirect to the setup page.
 func (l *labVM) checkUnclaimedHotspot(name string) {
 	l.t.Helper()
 	ip := l.mustSend(Request{Do: "join", SSID: name, Lines: "key_mgmt=NONE"}).Text
@@ -137,7 +139,8 @@ func (l *labVM) checkUnclaimedHotspot(name string) {
 	}
 }
 
-// claimBox begins a circle. On the box's own network the answer is the last page but that about Wi-Fi.
+// claimBox founds a circle. On the hotspot, the response is the last page that the box serves apart
+// from the Wi-Fi settings.
 func (l *labVM) claimBox() {
 	l.t.Helper()
 	a := l.mustSend(Request{Do: "post", URL: hotspot.PortalURL + "claim", Form: map[string]string{
@@ -148,7 +151,7 @@ func (l *labVM) claimBox() {
 	}
 }
 
-// checkClaimedHotspot is the same network once the box belongs to somebody: Wi-Fi alone.
+// checkClaimedHotspot checks that the hotspot of a claimed box serves only the Wi-Fi settings page.
 func (l *labVM) checkClaimedHotspot() {
 	l.t.Helper()
 	for _, path := range []string{"", "claim", "login", "files", "dav/anna/", "healthz"} {
@@ -158,7 +161,7 @@ func (l *labVM) checkClaimedHotspot() {
 	}
 }
 
-// joinHotspot has the phone join the box's own network with its password.
+// joinHotspot connects the phone to the box's hotspot with the hotspot's password.
 func (l *labVM) joinHotspot(name string) {
 	l.t.Helper()
 	a := l.mustSend(Request{Do: "read", URL: "/perm/redhen/seed.toml"})
@@ -169,7 +172,7 @@ func (l *labVM) joinHotspot(name string) {
 	l.mustSend(Request{Do: "join", SSID: name, Lines: `psk="` + key[1] + `"`})
 }
 
-// selectNetwork says on a page of the box what Wi-Fi it joins.
+// selectNetwork tells the box on its Wi-Fi settings page which network to join.
 func (l *labVM) selectNetwork(base, name, key, hidden string) {
 	l.t.Helper()
 	a := l.mustSend(Request{Do: "post", URL: base + "wifi", Form: map[string]string{"other": name, "wifi-password": key, "hidden": hidden}})
@@ -178,7 +181,8 @@ func (l *labVM) selectNetwork(base, name, key, hidden string) {
 	}
 }
 
-// waitForBox waits until the box answers in the network of a radio, and returns its page.
+// waitForBox waits until the box responds on the network of the given radio, and returns its base
+// URL.
 func (l *labVM) waitForBox(radio int) string {
 	l.t.Helper()
 	base := "http://10.0." + string(rune('0'+radio)) + ".10/"
@@ -186,7 +190,7 @@ func (l *labVM) waitForBox(radio int) string {
 	return base
 }
 
-// logIn logs Anna in.
+// logIn logs in as Anna.
 func (l *labVM) logIn(base string) {
 	l.t.Helper()
 	a := l.mustSend(Request{Do: "post", URL: base + "login", Form: map[string]string{"login": "anna", "password": testPassword}})

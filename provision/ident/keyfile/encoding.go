@@ -12,18 +12,18 @@ import (
 	"redhen/provision/ident"
 )
 
-const maxKeyFileSize = 4 << 10 // bytes
+const maxKeyFileSize = 4 << 10 // in bytes
 
-// Encode returns a key file: PKCS #8 in PEM, as openssl reads it.
+// Encode returns the content of a key file: PKCS #8 in PEM, which openssl can read.
 func Encode(key ident.Key) []byte {
 	der, err := x509.MarshalPKCS8PrivateKey(ed25519.NewKeyFromSeed(key.Seed()))
 	if err != nil {
-		panic(err) // it fails for kinds of keys that it does not know
+		panic(err) // fails only for unsupported key types
 	}
 	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
 }
 
-// Decode reads a key file.
+// Decode parses the content of a key file.
 func Decode(file []byte) (ident.Key, error) {
 	block, _ := pem.Decode(file)
 	if block == nil {
@@ -40,15 +40,17 @@ func Decode(file []byte) (ident.Key, error) {
 	return ident.KeyFromSeed(private.Seed())
 }
 
-// Where the letters stand in a key file that give the seed, and one byte before it. The rest is the same in all.
+// The position and length of the base64 characters in a key file that encode the seed and the one
+// byte before it. The rest of the file is the same for all keys.
 const (
 	seedOffset     = len("-----BEGIN PRIVATE KEY-----\n") + 20
 	seedBase64Len  = 44
 	base64Alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
 )
 
-// repairCandidates yields the keys that a file may have held, if one letter of the seed at most is wrong: some 2,800,
-// that of the letters as they stand first.
+// repairCandidates yields the keys that file may have contained if at most one base64 character of
+// the seed is corrupt. There are about 2,800 of them. The key from the unmodified characters comes
+// first.
 func repairCandidates(file []byte) iter.Seq[ident.Key] {
 	return func(yield func(ident.Key) bool) {
 		for i := -1; i < seedBase64Len*len(base64Alphabet); i++ {

@@ -1,7 +1,9 @@
-// Package keyfile keeps the key of a box, twice, and finds it again when a copy is damaged.
+// Package keyfile stores a box's private key in two files, a primary and a backup copy, and
+// recovers the key if a copy is corrupt.
 //
-// What a key file holds is believed only where it fits what else is on the disk: a flipped
-// byte may give another good key, and the spare may be that of a life which has ended.
+// The content of a key file is trusted only if it matches the other data on the disk. A flipped
+// byte can yield a different valid key, and the backup may be left over from before the box was
+// reset.
 package keyfile
 
 import (
@@ -21,17 +23,18 @@ import (
 	"redhen/provision/statedir"
 )
 
-// ErrKeyLost says that neither copy gives the key that the box's data belongs to.
+// ErrKeyLost is returned if neither copy yields the key that the box's data belongs to.
 var ErrKeyLost = errors.New("the key of this box is missing, damaged, or another box's")
 
-// FilePair is what the two key files of a state directory held when they were read.
+// FilePair holds the contents of the two key files of a state directory, as they were when [Read]
+// was called.
 type FilePair struct {
 	dir             string
 	primary, backup []byte
-	readErr         error // why a file that is there could not be read
+	readErr         error // why an existing file could not be read
 }
 
-// Read reads both files, as far as they can be.
+// Read reads both key files in the state directory dir, as far as they are readable.
 func Read(dir string) FilePair {
 	c := FilePair{dir: dir}
 	c.primary, c.backup = c.readFile(statedir.KeyFile), c.readFile(statedir.BackupKeyFile)
@@ -46,14 +49,15 @@ func (c *FilePair) readFile(name string) []byte {
 	return b
 }
 
-// HasChanged reports whether the files hold something else by now.
+// HasChanged reports whether either file has changed since it was read.
 func (c FilePair) HasChanged() bool {
 	now := Read(c.dir)
 	return !bytes.Equal(now.primary, c.primary) || !bytes.Equal(now.backup, c.backup)
 }
 
-// LoadOrGenerate returns the key of a box that has nothing of a circle: that of its first file, else a new one. The
-// spare does not count: a redhen that knows of none leaves it behind when the box begins anew.
+// LoadOrGenerate returns the key for a box that has no data of any circle. That is the key in the
+// primary file if it is valid, and otherwise a new key. The backup is ignored, because a release
+// that does not know about it leaves it behind when the box is reset.
 func (c FilePair) LoadOrGenerate() (ident.Key, error) {
 	if key, err := Decode(c.primary); err == nil {
 		return key, nil
@@ -61,9 +65,13 @@ func (c FilePair) LoadOrGenerate() (ident.Key, error) {
 	return ident.NewKey(nil)
 }
 
-// Recover returns the key of a box that has something of a circle; it never makes one. Owners are the boxes that
-// its data says it is. Only where there are none, the lists count, the surest first: of boxes among which it
-// should be. The error is ErrKeyLost, or says that a file may not be read.
+// Recover returns the key of a box that has data of a circle. It never generates a key.
+//
+// The key must match one of owners, which are the box IDs that the stored data claims as its own.
+// Only if there are no owners does Recover consult candidateLists. Each of those is a list of boxes
+// that should include this one, and the most reliable list comes first.
+//
+// The error is ErrKeyLost, or a permission error if a key file may not be read.
 func (c FilePair) Recover(owners iter.Seq[ident.BoxID], candidateLists ...[]ident.BoxID) (ident.Key, error) {
 	hasOwners := false
 	for owner := range owners {
@@ -86,6 +94,7 @@ func (c FilePair) Recover(owners iter.Seq[ident.BoxID], candidateLists ...[]iden
 	return ident.Key{}, c.keyLostError()
 }
 
+// keyLostError returns the error for a key that could not be recovered.
 func (c FilePair) keyLostError() error {
 	if errors.Is(c.readErr, fs.ErrPermission) {
 		return c.readErr
@@ -93,8 +102,9 @@ func (c FilePair) keyLostError() error {
 	return errors.Join(ErrKeyLost, c.readErr)
 }
 
-// findMatchingKey looks for the key of one of the boxes. The spare comes first: it is the other file that
-// people copy from box to box.
+// findMatchingKey looks for the key of one of the candidates, first in the files as they are and
+// then with one character corrected. The backup is tried first, because the primary is the file
+// that people copy from one box to another.
 func (c FilePair) findMatchingKey(candidates []ident.BoxID) (ident.Key, bool) {
 	files := [][]byte{c.backup, c.primary}
 	for _, file := range files {
@@ -115,7 +125,7 @@ func (c FilePair) findMatchingKey(candidates []ident.BoxID) (ident.Key, bool) {
 	return ident.Key{}, false
 }
 
-// IsPrimaryIntact reports whether the first file held the key.
+// IsPrimaryIntact reports whether the primary file contained key when it was read.
 func (c FilePair) IsPrimaryIntact(key ident.Key) bool { return containsKey(c.primary, key) }
 
 func containsKey(file []byte, key ident.Key) bool {
@@ -123,12 +133,13 @@ func containsKey(file []byte, key ident.Key) bool {
 	return err == nil && k.BoxID() == key.BoxID()
 }
 
-// Store has both files hold the key. What else the first one held is kept aside.
+// Store ensures that both files contain key. A primary file with any other content is quarantined
+// under a new name instead of being overwritten.
 func (c FilePair) Store(key ident.Key) (err error) {
 	if backupPath := filepath.Join(c.dir, statedir.BackupKeyFile); !containsKey(c.backup, key) {
 		err = atomicfile.Replace(backupPath, Encode(key))
 	}
-	if c.IsPrimaryIntact(key) || err != nil { // the first may be all that there is of the key
+	if c.IsPrimaryIntact(key) || err != nil { // after an error the primary may be the only source of the key
 		return err
 	}
 	primaryPath := filepath.Join(c.dir, statedir.KeyFile)

@@ -23,7 +23,8 @@ func flipBits(file []byte, at int, mask byte) []byte {
 	return file
 }
 
-// Rule: the key is found where a copy has it, and no other key is ever taken for it.
+// The key is recovered whenever one of the copies contains it, and no other key is ever mistaken
+// for it.
 func TestRecover(t *testing.T) {
 	mine, other := testKey(1), testKey(2)
 	good, wrong := Encode(mine), Encode(other)
@@ -60,7 +61,7 @@ func TestRecover(t *testing.T) {
 	}
 }
 
-// Rule: one bad byte, wherever, costs no key.
+// A single corrupt byte at any position does not lose the key.
 func FuzzOneBadByte(f *testing.F) {
 	mine := testKey(7)
 	good := Encode(mine)

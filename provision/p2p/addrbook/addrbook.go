@@ -1,5 +1,6 @@
-// Package addrbook keeps where the boxes of a circle say that they can be reached: each
-// signs a record of itself, the newest wins, and everybody passes all of them on.
+// Package addrbook stores the addresses at which the boxes of a circle can be reached. Each box
+// signs its own address record, the newest record of a box wins, and every box forwards all records
+// to the others.
 package addrbook
 
 import (
@@ -23,30 +24,33 @@ import (
 
 const (
 	recordSigningPurpose = "redhen address record"
-	maxRecordSize        = 2 << 10 // bytes, signed
-	maxAddrs             = 16      // in a record
-	maxBoxes             = 128     // members of a circle, and as many that left
+	maxRecordSize        = 2 << 10 // bytes, including the signature
+	maxAddrs             = 16      // per record
+	maxBoxes             = 128     // the members of a circle, plus as many departed boxes
 
-	// MaxMemberRelays and MaxRentedRelays bound the relays in a record, those of the circle and others.
+	// MaxMemberRelays is the maximum number of member relays in a record. MaxRentedRelays is the
+	// maximum number of rented relays, which belong to no circle.
 	MaxMemberRelays = 8
 	MaxRentedRelays = 2
 
-	// MaxBookSize bounds the file, and what one box sends another.
+	// MaxBookSize is the maximum size in bytes of the address book file, and of the records that
+	// one box sends to another.
 	MaxBookSize = maxBoxes*maxRecordSize + 1024
 )
 
 var errBadRecord = errors.New("bad address record")
 
-// addrRecord says where a box can be reached. The box signs it; the newest wins.
+// addrRecord describes how a box can be reached. The box signs the record, and the record with the
+// highest Seq wins.
 type addrRecord struct {
 	Box           ident.BoxID          `cbor:"1,keyasint"`
-	Seq           int64                `cbor:"2,keyasint"`           // milliseconds since 1970, always growing
-	Addrs         [][]byte             `cbor:"3,keyasint,omitempty"` // netip.AddrPort, for TCP and QUIC
-	MemberRelays  []ident.BoxID        `cbor:"4,keyasint,omitempty"` // boxes that relay to it
-	PairingUntil  int64                `cbor:"5,keyasint,omitempty"` // strangers may come until; milliseconds since 1970
-	ReachableMask uint16               `cbor:"6,keyasint,omitempty"` // a bit for each of Addrs where it was reached from outside
-	Obstacle      Obstacle             `cbor:"7,keyasint,omitempty"` // what keeps it from being reached; a newer one may be unknown
-	RentedRelays  []encodedRentedRelay `cbor:"8,keyasint,omitempty"` // relays that belong to no circle and relay to it
+	Seq           int64                `cbor:"2,keyasint"`           // Unix milliseconds; strictly increasing
+	Addrs         [][]byte             `cbor:"3,keyasint,omitempty"` // encoded netip.AddrPort values, for both TCP and QUIC
+	MemberRelays  []ident.BoxID        `cbor:"4,keyasint,omitempty"` // members that relay to the box
+	PairingUntil  int64                `cbor:"5,keyasint,omitempty"` // end of the pairing window, in Unix milliseconds
+	ReachableMask uint16               `cbor:"6,keyasint,omitempty"` // bit i is set if Addrs[i] was reached from the internet
+	Obstacle      Obstacle             `cbor:"7,keyasint,omitempty"` // may be a newer value that this version does not know
+	RentedRelays  []encodedRentedRelay `cbor:"8,keyasint,omitempty"` // relays outside the circle that relay to the box
 }
 
 type signedRecord struct {
@@ -54,7 +58,7 @@ type signedRecord struct {
 	Sig    []byte `cbor:"2,keyasint"`
 }
 
-// verifiedRecord is a verified record and its signed form.
+// verifiedRecord holds a verified record, its decoded addresses and its signed encoding.
 type verifiedRecord struct {
 	addrRecord
 	addrs        []netip.AddrPort
@@ -62,7 +66,7 @@ type verifiedRecord struct {
 	raw          []byte
 }
 
-// decodeRecord verifies a signed record of at most maxRecordSize bytes.
+// decodeRecord decodes and verifies a signed record of at most maxRecordSize bytes.
 func decodeRecord(raw []byte) (verifiedRecord, error) {
 	var s signedRecord
 	e := verifiedRecord{raw: raw}
@@ -103,23 +107,23 @@ func decodeRecord(raw []byte) (verifiedRecord, error) {
 	return e, nil
 }
 
-// Book keeps the newest record of every box that we heard of, our own included,
-// in memory and in one file.
+// Book stores the newest address record of every known box, including this one, in memory and in
+// one file.
 type Book struct {
 	key  ident.Key
 	self ident.BoxID
-	path string // "" = memory only
+	path string // empty if the book is not persisted
 	log  *slog.Logger
 
 	mu              sync.Mutex
 	entries         map[ident.BoxID]verifiedRecord
-	forgottenOwnSeq int64 // Seq of a record of ours that others have and we forgot; ours must be above it
+	forgottenOwnSeq int64 // highest Seq of a forgotten record of ours that peers still hold; ours must exceed it
 	dirty           bool
-	saveUrgently    bool // a box is somewhere else than the file says: without it we might not find it after a power cut
+	saveUrgently    bool // a box's addresses changed; unsaved, it might be unreachable after a power cut
 }
 
-// Open reads the book in dir. A damaged book is begun anew: its content comes
-// back with the first link, and losing it must not stop a box.
+// Open loads the address book in dir. If the file is corrupt, Open starts with an empty book: the
+// first link restores the contents, and their loss must not stop a box.
 func Open(dir string, key ident.Key, log *slog.Logger) (*Book, error) {
 	b := &Book{key: key, self: key.BoxID(), log: log, entries: map[ident.BoxID]verifiedRecord{}}
 	if dir == "" {
@@ -142,7 +146,8 @@ func Open(dir string, key ident.Key, log *slog.Logger) (*Book, error) {
 	return b, nil
 }
 
-// ReadBoxIDs returns those of which the book in dir has a record, its own box among them; none where it cannot be read.
+// ReadBoxIDs returns the boxes that have a record in the address book in dir, including the box
+// that owns the book. It returns nil if the book cannot be read.
 func ReadBoxIDs(dir string) []ident.BoxID {
 	b := &Book{entries: map[ident.BoxID]verifiedRecord{}}
 	if raw, err := atomicfile.Read(filepath.Join(dir, statedir.PeerAddressesFile), MaxBookSize); err != nil || b.load(raw) != nil {
@@ -164,7 +169,8 @@ func (b *Book) load(raw []byte) error {
 	return nil
 }
 
-// Put takes a record of a box that want accepts, and reports whether it is news.
+// Put verifies a signed record and stores it if want accepts its box and the record is newer than
+// the stored one. It returns the box and whether the record was stored.
 func (b *Book) Put(raw []byte, want func(ident.BoxID) bool) (ident.BoxID, bool, error) {
 	e, err := decodeRecord(raw)
 	if err != nil {
@@ -184,7 +190,8 @@ func (b *Book) Put(raw []byte, want func(ident.BoxID) bool) (ident.BoxID, bool, 
 	return e.Box, true, nil
 }
 
-// Publish signs a new record of ourselves if it says something new, or others hold a later one.
+// Publish signs a new record for this box if its contents have changed or peers hold a record of
+// this box with a higher sequence number. It reports whether it signed a record.
 func (b *Book) Publish(addrs []netip.AddrPort, relays []ident.BoxID, pairingUntil time.Time, reach ReachabilityReport) bool {
 	rec := addrRecord{Box: b.self, MemberRelays: relays[:min(len(relays), MaxMemberRelays)], Obstacle: reach.Obstacle}
 	addrs = addrs[:min(len(addrs), maxAddrs)]
@@ -217,35 +224,36 @@ func (b *Book) Publish(addrs []netip.AddrPort, relays []ident.BoxID, pairingUnti
 	return true
 }
 
-// Addrs returns the addresses that box last signed.
+// Addrs returns the addresses in the latest record of box.
 func (b *Book) Addrs(box ident.BoxID) []netip.AddrPort {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return slices.Clone(b.entries[box].addrs)
 }
 
-// MemberRelays returns the relays that box last signed.
+// MemberRelays returns the member relays in the latest record of box.
 func (b *Book) MemberRelays(box ident.BoxID) []ident.BoxID {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return slices.Clone(b.entries[box].MemberRelays)
 }
 
-// OwnRecord returns our own signed record, nil before there is one.
+// OwnRecord returns the signed record of this box, or nil if there is none yet.
 func (b *Book) OwnRecord() []byte {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.entries[b.self].raw
 }
 
-// RentedRelays returns the relays that belong to no circle and through which box said that it is reached.
+// RentedRelays returns the rented relays in the latest record of box.
 func (b *Book) RentedRelays(box ident.BoxID) []RentedRelay {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return slices.Clone(b.entries[box].rentedRelays)
 }
 
-// AllRentedRelays returns those of all other boxes, in a fixed order.
+// AllRentedRelays returns the rented relays of all other boxes, without duplicates and in a
+// deterministic order.
 func (b *Book) AllRentedRelays() (out []RentedRelay) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -259,8 +267,9 @@ func (b *Book) AllRentedRelays() (out []RentedRelay) {
 	return out
 }
 
-// TimeLowerBound returns the latest time that both our record and one of another box have reached. One
-// alone proves nothing: its records stay ahead for good once its clock was.
+// TimeLowerBound returns the latest time that the records of both this box and another box have
+// reached. A single box proves nothing, because once its clock has been ahead, its sequence numbers
+// stay ahead permanently.
 func (b *Book) TimeLowerBound() (last time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -272,7 +281,8 @@ func (b *Book) TimeLowerBound() (last time.Time) {
 	return last
 }
 
-// HasReachablePeer reports whether any other box could be reached from outside when last heard of.
+// HasReachablePeer reports whether any other box was reachable from the internet according to its
+// latest record.
 func (b *Book) HasReachablePeer() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -284,7 +294,7 @@ func (b *Book) HasReachablePeer() bool {
 	return false
 }
 
-// Reachability returns what box last signed about being reached from outside.
+// Reachability returns the reachability information in the latest record of box.
 func (b *Book) Reachability(box ident.BoxID) ReachabilityReport {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -298,7 +308,8 @@ func (b *Book) Reachability(box ident.BoxID) ReachabilityReport {
 	return r
 }
 
-// PairingWindowEnd returns until when box lets strangers in, by its own clock; zero when it said that it does not.
+// PairingWindowEnd returns the time, by the clock of box, until which box accepts unknown peers for
+// pairing. It returns the zero time if the record of box announces no pairing window.
 func (b *Book) PairingWindowEnd(box ident.BoxID) time.Time {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -308,8 +319,8 @@ func (b *Book) PairingWindowEnd(box ident.BoxID) time.Time {
 	return time.Time{}
 }
 
-// UnsentRecords returns the records that are newer than sent says, oldest name first, and
-// the sent that holds once they have arrived.
+// UnsentRecords returns the records that are newer than the sequence numbers in sent, ordered by
+// box ID. It also returns the updated map to use once the records have been delivered.
 func (b *Book) UnsentRecords(sent map[ident.BoxID]int64) ([][]byte, map[ident.BoxID]int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -327,7 +338,7 @@ func (b *Book) UnsentRecords(sent map[ident.BoxID]int64) ([][]byte, map[ident.Bo
 	return out, next
 }
 
-// Retain forgets every box that want does not accept.
+// Retain removes the records of all other boxes that want does not accept.
 func (b *Book) Retain(want func(ident.BoxID) bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -339,8 +350,9 @@ func (b *Book) Retain(want func(ident.BoxID) bool) {
 	}
 }
 
-// TimeUntilSave returns how long the book may stay unsaved, when it was saved last at a time:
-// 0 is at once. A box that moved is written within a second of the last writing.
+// TimeUntilSave returns how much longer the book may stay unsaved, given the time of the last save.
+// Zero means that it should be saved now. A change of another box's addresses is due within a
+// second of the last save.
 func (b *Book) TimeUntilSave(lastSaved time.Time) time.Duration {
 	const normalSaveDelay, urgentSaveDelay = time.Minute, time.Second
 	b.mu.Lock()
@@ -354,7 +366,7 @@ func (b *Book) TimeUntilSave(lastSaved time.Time) time.Duration {
 	return max(0, normalSaveDelay-time.Since(lastSaved))
 }
 
-// Save writes the book if it changed.
+// Save writes the book to disk if it has changed.
 func (b *Book) Save() error {
 	b.mu.Lock()
 	dirty := b.dirty && b.path != ""
@@ -366,7 +378,7 @@ func (b *Book) Save() error {
 	records, _ := b.UnsentRecords(nil)
 	if err := atomicfile.WriteWithBackup(b.path, wire.MustMarshal(records)); err != nil {
 		b.mu.Lock()
-		b.dirty = true // in a minute
+		b.dirty = true // retry in a minute
 		b.mu.Unlock()
 		return fmt.Errorf("save address book: %w", err)
 	}

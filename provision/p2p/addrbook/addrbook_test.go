@@ -68,7 +68,8 @@ func TestBook_NewestRecordWins(t *testing.T) {
 	}
 }
 
-// A box whose clock went back still makes records that win.
+// TestPublish_IncreasesSeqWhenClockGoesBack checks that a box whose clock was set back still
+// publishes records that supersede its older ones.
 func TestPublish_IncreasesSeqWhenClockGoesBack(t *testing.T) {
 	a := openTestBook(t, "", 1)
 	a.entries[a.self] = verifiedRecord{addrRecord: addrRecord{Box: a.self, Seq: time.Now().Add(time.Hour).UnixMilli()}}
@@ -228,15 +229,16 @@ func TestRecord_CarriesRentedRelays(t *testing.T) {
 	}
 }
 
-// A box has lost its book, or has an old one, and its clock shows less than it once did.
+// TestPublish_SupersedesForgottenOwnRecord checks that a box can supersede its earlier record when
+// it has lost its address book, or has an old copy, and its clock is behind that record.
 func TestPublish_SupersedesForgottenOwnRecord(t *testing.T) {
 	before, after, friend := openTestBook(t, "", 1), openTestBook(t, "", 1), openTestBook(t, "", 2)
 	before.Publish(mustParseAddrs("192.0.2.1:1"), nil, time.Time{}, ReachabilityReport{})
 	friend.Put(before.OwnRecord(), acceptAll)
-	synctest.Test(t, func(t *testing.T) { // in the year 2000
+	synctest.Test(t, func(t *testing.T) { // the clock starts in the year 2000
 		moved := mustParseAddrs("192.0.2.2:1")
 		after.Publish(moved, nil, time.Time{}, ReachabilityReport{})
-		after.Put(before.OwnRecord(), acceptAll) // the friend passes on all that it has
+		after.Put(before.OwnRecord(), acceptAll) // the friend forwards all records that it has
 		after.Publish(moved, nil, time.Time{}, ReachabilityReport{})
 		if _, stored, err := friend.Put(after.OwnRecord(), acceptAll); !stored {
 			t.Errorf("the friend stays with the old address: %v", err)
@@ -250,7 +252,7 @@ func TestPublish_SupersedesForgottenOwnRecord(t *testing.T) {
 func TestTimeLowerBound_IgnoresSingleFastClock(t *testing.T) {
 	b, friend := openTestBook(t, "", 1), openTestBook(t, "", 2)
 	friend.Publish(nil, nil, time.Time{}, ReachabilityReport{})
-	synctest.Test(t, func(t *testing.T) { // in the year 2000
+	synctest.Test(t, func(t *testing.T) { // the clock starts in the year 2000
 		b.Publish(nil, nil, time.Time{}, ReachabilityReport{})
 		if b.Put(friend.OwnRecord(), acceptAll); !b.TimeLowerBound().Equal(time.Now()) {
 			t.Errorf("%v is said to have passed", b.TimeLowerBound())

@@ -8,38 +8,39 @@ import (
 	"redhen/provision/ident"
 )
 
-// Obstacle is what keeps a box from being reached from outside its house.
+// Obstacle is the reason why a box cannot be reached from the internet.
 type Obstacle uint8
 
-// The walls. They travel in signed records and never change.
+// These values are stored in signed records and must never change.
 const (
-	ObstacleUnknown        Obstacle = iota // nobody outside has tried yet
-	ObstacleNone                           // there is none: it was reached
-	ObstacleNoPortMapping                  // the router passes nothing, and answers no requests to
-	ObstacleMappingRefused                 // the router refuses to pass a port
-	ObstacleCarrierNAT                     // the provider shares one address among many houses
-	ObstacleFirewall                       // there is an address of its own, and something lets nobody in
-	ObstacleUDPBlocked                     // the network lets no UDP pass
+	ObstacleUnknown        Obstacle = iota // no box outside the house has tested it yet
+	ObstacleNone                           // the box was reached
+	ObstacleNoPortMapping                  // the router forwards nothing and ignores port mapping requests
+	ObstacleMappingRefused                 // the router refuses to map the port
+	ObstacleCarrierNAT                     // the provider shares one address among many customers
+	ObstacleFirewall                       // the box has a public address, but inbound traffic is blocked
+	ObstacleUDPBlocked                     // the network blocks UDP
 )
 
-// ReachabilityReport is what a member says of itself in its signed record.
+// ReachabilityReport is the reachability that a member reports in its signed record.
 type ReachabilityReport struct {
 	Obstacle       Obstacle
-	ReachableAddrs []netip.AddrPort // where it was reached from outside
+	ReachableAddrs []netip.AddrPort // addresses at which the box was reached from the internet
 
-	RentedRelays []RentedRelay // at most MaxRentedRelays; of this box only
+	RentedRelays []RentedRelay // at most MaxRentedRelays; set only for the local box
 }
 
-// RentedRelay is a relay that belongs to no circle, and where it is.
+// RentedRelay identifies a relay that belongs to no circle, and its address.
 type RentedRelay struct {
 	Box  ident.BoxID
 	Addr netip.AddrPort
 }
 
-// String returns it as ParseRentedRelay reads it.
+// String formats the relay in the form that [ParseRentedRelay] accepts.
 func (r RentedRelay) String() string { return string(r.Box) + "@" + r.Addr.String() }
 
-// ParseRentedRelay reads "NAME@1.2.3.4:4717", as redhen relay prints it.
+// ParseRentedRelay parses a relay in the form "NAME@1.2.3.4:4717", as printed by the command
+// "redhen relay". NAME is the relay's box ID.
 func ParseRentedRelay(s string) (RentedRelay, error) {
 	name, at, _ := strings.Cut(s, "@")
 	box, err := ident.ParseBoxID(name)
@@ -53,7 +54,7 @@ func ParseRentedRelay(s string) (RentedRelay, error) {
 	return RentedRelay{box, a}, nil
 }
 
-// encodedRentedRelay is a Rented in a record.
+// encodedRentedRelay is the encoding of a [RentedRelay] in an address record.
 type encodedRentedRelay struct {
 	Box  ident.BoxID `cbor:"1,keyasint"`
 	Addr []byte      `cbor:"2,keyasint"`

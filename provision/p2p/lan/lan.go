@@ -1,4 +1,4 @@
-// Package lan tells who is on the networks that this machine is in, by their addresses.
+// Package lan decides whether an IP address belongs to one of the local networks of this machine.
 package lan
 
 import (
@@ -10,13 +10,14 @@ import (
 // Interface is a network interface of this machine.
 type Interface struct {
 	Flags    net.Flags
-	Prefixes []netip.Prefix // its addresses
+	Prefixes []netip.Prefix // the interface's addresses with their prefix lengths
 }
 
-// Interfaces are those that are up; none where the system does not tell.
+// Interfaces is a list of network interfaces that are up.
 type Interfaces []Interface
 
-// CurrentInterfaces are the cards as they are now.
+// CurrentInterfaces returns the network interfaces that are currently up. It returns nil if the
+// system cannot list them.
 func CurrentInterfaces() (all Interfaces) {
 	interfaces, err := net.Interfaces()
 	if err != nil {
@@ -24,7 +25,7 @@ func CurrentInterfaces() (all Interfaces) {
 	}
 	for _, i := range interfaces {
 		c := Interface{Flags: i.Flags}
-		addrs, _ := i.Addrs() // one that has just gone has none
+		addrs, _ := i.Addrs() // an interface that has just disappeared has no addresses
 		for _, a := range addrs {
 			if p, err := netip.ParsePrefix(a.String()); err == nil {
 				c.Prefixes = append(c.Prefixes, p)
@@ -41,20 +42,21 @@ func (c Interface) containsAddr(a netip.Addr) bool {
 	return slices.ContainsFunc(c.Prefixes, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
-// isTunnel reports whether it leads to one other end, wherever that stands.
+// isTunnel reports whether the interface is a point-to-point link, whose other end may be anywhere.
 func (c Interface) isTunnel() bool { return c.Flags&net.FlagPointToPoint != 0 }
 
-// isHomeNetwork reports whether it leads into a home network: one that many can be on, where a router
-// gives out private addresses. A rented server has public neighbours.
+// isHomeNetwork reports whether the interface is attached to a home network: a broadcast network on
+// which it has a private IPv4 address from a router. A rented server, in contrast, has neighbours
+// with public addresses.
 func (c Interface) isHomeNetwork() bool {
 	return c.Flags&net.FlagBroadcast != 0 && !c.isTunnel() &&
 		slices.ContainsFunc(c.Prefixes, func(p netip.Prefix) bool { return p.Addr().Is4() && p.Addr().IsPrivate() })
 }
 
-// IsHomeAddr reports whether an address is one of the house that this machine is at home in.
-// A private one is, unless it comes through a tunnel: there may be a second router between.
-// Whoever comes from elsewhere, be it through a port that the router forwards, still has an
-// address of elsewhere.
+// IsHomeAddr reports whether an address belongs to the same house as this machine. Any private
+// address counts, because there may be a second router in between, unless the address is reached
+// through a tunnel. A client from elsewhere keeps its external source address even if it connects
+// through a forwarded port.
 func (cs Interfaces) IsHomeAddr(from netip.Addr) bool {
 	from = from.WithZone("")
 	if from.IsPrivate() {
@@ -63,9 +65,9 @@ func (cs Interfaces) IsHomeAddr(from netip.Addr) bool {
 	return from.IsLoopback() || from.IsLinkLocalUnicast() || cs.isPublicHomeIPv6(from)
 }
 
-// IsOnLink reports whether an address is on a network that this machine is on itself, where
-// names that end in .local lead to it. Houses that are joined by a tunnel, or by routes between
-// private networks, have private addresses, too, and are not.
+// IsOnLink reports whether an address is on a network to which this machine is directly attached,
+// where .local names resolve to this machine. Houses that are joined by a tunnel or by routes
+// between private networks also use private addresses, but they are not on-link.
 func (cs Interfaces) IsOnLink(a netip.Addr) bool {
 	a = a.WithZone("")
 	if a.IsPrivate() {
@@ -74,9 +76,10 @@ func (cs Interfaces) IsOnLink(a netip.Addr) bool {
 	return a.IsLoopback() || a.IsLinkLocalUnicast() || cs.isPublicHomeIPv6(a)
 }
 
-// isPublicHomeIPv6: computers at home also have public IPv6 addresses, and use them towards one
-// that has one. Those count when they are of a network of one house (64 bits or more, RFC
-// 7421) on a card of this machine.
+// isPublicHomeIPv6 reports whether a is a public IPv6 address of the home network. Computers at
+// home also have public IPv6 addresses, and use them to connect to a machine that has one. Such an
+// address counts if it is within a prefix of a home network interface and that prefix covers only
+// one house (64 bits or longer, RFC 7421).
 func (cs Interfaces) isPublicHomeIPv6(a netip.Addr) bool {
 	return a.Is6() && slices.ContainsFunc(cs, func(c Interface) bool {
 		return c.isHomeNetwork() && slices.ContainsFunc(c.Prefixes, func(p netip.Prefix) bool { return p.Bits() >= 64 && p.Contains(a) })

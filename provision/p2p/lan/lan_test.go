@@ -17,8 +17,9 @@ func newInterface(flags net.Flags, addrs string) Interface {
 	return c
 }
 
-// Rule: whoever is in the house is at home, by whichever of their addresses, and a stranger
-// never is; beside this machine is only who is on the same network, where .local leads to them.
+// TestInterfaces_ClassifyAddresses checks that every address of a device in the house is a home
+// address and that an external address never is. It also checks that only devices on the same
+// network, where .local names work, are on-link.
 func TestInterfaces_ClassifyAddresses(t *testing.T) {
 	lo := newInterface(net.FlagUp|net.FlagLoopback, "127.0.0.1/8 ::1/128")
 	home := Interfaces{lo, newInterface(ethernetFlags, "192.168.178.41/24 fe80::1/64 fd00:7::41/64 2001:db8:1:2::41/64")}
@@ -59,7 +60,8 @@ func TestInterfaces_ClassifyAddresses(t *testing.T) {
 	}
 }
 
-// This very machine tells its cards, and knows itself.
+// TestCurrentInterfaces_ListsThisMachine checks that the interfaces of the real machine are listed
+// and that its loopback address is a home address.
 func TestCurrentInterfaces_ListsThisMachine(t *testing.T) {
 	if interfaces := CurrentInterfaces(); len(interfaces) == 0 || !interfaces.IsHomeAddr(netip.MustParseAddr("127.0.0.1")) || len(interfaces[0].Prefixes) == 0 {
 		t.Errorf("got %v", interfaces)

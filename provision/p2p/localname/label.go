@@ -8,11 +8,13 @@ import (
 
 const maxLabelLen = 63 // bytes (RFC 1035 §2.3.4)
 
-// HouseConflictSuffix stands behind the public label of a house when a site has that name.
+// HouseConflictSuffix is appended to the public label of a house if a site has, or ever had, the
+// same label.
 const HouseConflictSuffix = "-house"
 
-// DNSLabel makes a DNS label of a name: "Oak Street" is oak-street, "Łąkowa 7" is lakowa-7. A
-// name without letters gets a short one, always the same; an empty one gets none.
+// DNSLabel converts a name to a DNS label: "Oak Street" becomes oak-street, and "Łąkowa 7" becomes
+// lakowa-7. A name without letters gets a short generated label that is always the same. A blank
+// name yields the empty string.
 func DNSLabel(name string) string {
 	if strings.TrimSpace(name) == "" {
 		return ""
@@ -24,7 +26,8 @@ func DNSLabel(name string) string {
 	return joinWords(words, maxLabelLen)
 }
 
-// joinWords puts hyphens between words, as many as there is room for.
+// joinWords joins as many words with hyphens as fit into maxLen bytes. It truncates a first word
+// that is too long.
 func joinWords(words []string, maxLen int) string {
 	label := strings.Join(words, "-")
 	if len(label) <= maxLen {
@@ -36,13 +39,14 @@ func joinWords(words []string, maxLen int) string {
 	return label[:maxLen]
 }
 
-// labelWithExpandedUmlauts is Label with umlauts written out: muellerweg, not mullerweg.
+// labelWithExpandedUmlauts is like [DNSLabel] but expands umlauts: it returns muellerweg instead of
+// mullerweg.
 func labelWithExpandedUmlauts(name string) string {
 	return joinWords(translit.ExpandedUmlautWords(name), maxLabelLen)
 }
 
-// legacyLabel is Label of the first release, which dropped what is not in a–z and 0–9. Boxes
-// answer by it still.
+// legacyLabel returns the label as the first release computed it, by dropping all characters other
+// than a–z and 0–9. Boxes still answer to this label.
 func legacyLabel(name string) string {
 	s := strings.Join(strings.FieldsFunc(strings.ToLower(name), func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < '0' || r > '9')

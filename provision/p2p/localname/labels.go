@@ -12,17 +12,18 @@ import (
 	"redhen/provision/roster"
 )
 
-// Labels are by what the boxes and houses of a circle are asked for: each has one of its own
-// first, and then others by which it answers, too: what it was called before, and other ways
-// to spell its name. All boxes come to the same ones.
+// Labels holds the DNS labels of the boxes and houses of a circle. Each has a primary label,
+// followed by aliases for its former names and for other spellings of its name. All boxes compute
+// the same labels.
 type Labels struct {
 	boxes               map[ident.BoxID][]string
 	houses              map[ident.HouseID][]string
-	boxesByHouseLabel   map[string][]ident.BoxID // boxes of the house with that label
+	boxesByHouseLabel   map[string][]ident.BoxID // the boxes of the house with each label
 	departedHouseLabels []string
 }
 
-// labelCache spares the work for a roster that is asked about again and again.
+// labelCache caches the labels of the most recent roster, because callers pass the same roster
+// repeatedly.
 var labelCache atomic.Pointer[cachedLabels]
 
 type cachedLabels struct {
@@ -30,7 +31,7 @@ type cachedLabels struct {
 	labels *Labels
 }
 
-// LabelsFor returns the labels in a circle; a nil roster has none.
+// LabelsFor returns the labels for the circle with roster r. A nil roster has no labels.
 func LabelsFor(r *roster.State) *Labels {
 	if last := labelCache.Load(); last != nil && last.roster == r {
 		return last.labels
@@ -52,27 +53,29 @@ func LabelsFor(r *roster.State) *Labels {
 	return l
 }
 
-// BoxLabels returns the labels of a box on its local network, its own first; none for a stranger.
+// BoxLabels returns the labels of a box on its local network, the primary label first. It returns
+// nil for an unknown box.
 func (l *Labels) BoxLabels(id ident.BoxID) []string { return slices.Clone(l.boxes[id]) }
 
-// HouseLabels returns the labels of a house below the circle's public name, its own first.
+// HouseLabels returns the labels of a house under the circle's public domain name, the primary
+// label first.
 func (l *Labels) HouseLabels(id ident.HouseID) []string { return slices.Clone(l.houses[id]) }
 
-// BoxesInHouse returns the boxes of the house that has the label, nil when none has.
+// BoxesInHouse returns the boxes of the house that has the label, or nil if no house has it.
 func (l *Labels) BoxesInHouse(label string) []ident.BoxID {
 	return slices.Clone(l.boxesByHouseLabel[label])
 }
 
-// DepartedHouseLabels returns labels of houses that had boxes and have none any more.
+// DepartedHouseLabels returns the labels of houses that once had boxes and have none left.
 func (l *Labels) DepartedHouseLabels() []string { return slices.Clone(l.departedHouseLabels) }
 
-// namedEntity is something that has, or had, a name.
+// namedEntity is a current or former box or house that needs labels.
 type namedEntity[ID cmp.Ordered] struct {
 	id               ID
 	name             string
 	formerNames      []string
-	nameRev          uint64 // when it got its name
-	joinedAt, leftAt int64  // while it was there, in Unix milliseconds
+	nameRev          uint64 // the roster revision at which it got its name
+	joinedAt, leftAt int64  // period of membership, in Unix milliseconds
 }
 
 func namedBoxes(r *roster.State) (list []namedEntity[ident.BoxID]) {
@@ -82,6 +85,7 @@ func namedBoxes(r *roster.State) (list []namedEntity[ident.BoxID]) {
 	return list
 }
 
+// stillActive is the end time of a box or house that is still in the circle.
 const stillActive = math.MaxInt64
 
 func departureTime(b roster.Box) int64 {
@@ -103,7 +107,8 @@ func namedHouses(r *roster.State) (list []namedEntity[ident.HouseID]) {
 	return list
 }
 
-// labelVariants are the labels of its names, in all ways; some may be empty.
+// labelVariants returns the labels for all spellings of the current and former names. Some may be
+// empty.
 func (c namedEntity[ID]) labelVariants() (labels []string) {
 	for _, name := range append([]string{c.name}, c.formerNames...) {
 		labels = append(labels, DNSLabel(name), labelWithExpandedUmlauts(name), legacyLabel(name))
@@ -111,14 +116,15 @@ func (c namedEntity[ID]) labelVariants() (labels []string) {
 	return labels
 }
 
-// labelAssignment is who has which labels.
+// labelAssignment records which labels have been assigned to which ID.
 type labelAssignment[ID cmp.Ordered] struct {
 	labels map[ID][]string
 	taken  map[string]bool
 }
 
-// assignLabels gives labels. Of two with the same one, who had it first keeps it, and the other gets
-// a number. A present name goes before all former ones.
+// assignLabels assigns labels to the entities in list. If two names yield the same label, the
+// entity that had the name first keeps the label and the other gets a numeric suffix. Current names
+// take precedence over all former names.
 func assignLabels[ID cmp.Ordered](list []namedEntity[ID], reserved ...string) map[ID][]string {
 	slices.SortFunc(list, func(a, b namedEntity[ID]) int {
 		return cmp.Or(cmp.Compare(a.nameRev, b.nameRev), cmp.Compare(a.id, b.id))
@@ -144,7 +150,7 @@ func assignLabels[ID cmp.Ordered](list []namedEntity[ID], reserved ...string) ma
 			a.tryAssign(c.id, label)
 		}
 	}
-	for _, c := range list { // who left is still found by its own name, to be used anew
+	for _, c := range list { // a departed entity keeps its label if free, so that it can be found and reused
 		if c.leftAt != stillActive {
 			a.tryAssign(c.id, DNSLabel(c.name))
 		}
@@ -152,7 +158,7 @@ func assignLabels[ID cmp.Ordered](list []namedEntity[ID], reserved ...string) ma
 	return a.labels
 }
 
-// tryAssign gives a label to somebody unless it is taken.
+// tryAssign assigns a label to an ID unless the label is taken, and reports whether it did so.
 func (a labelAssignment[ID]) tryAssign(to ID, label string) bool {
 	if a.taken[label] {
 		return false
@@ -162,7 +168,8 @@ func (a labelAssignment[ID]) tryAssign(to ID, label string) bool {
 	return true
 }
 
-// duplicateNumber counts those who had the same label before and were there with it; 1 for the first.
+// duplicateNumber returns the entity's position among those with the same label, starting at 1. It
+// counts the earlier entities that had the label and were still in the circle when this one joined.
 func (c namedEntity[ID]) duplicateNumber(before []namedEntity[ID]) int {
 	label, n := DNSLabel(c.name), 1
 	for _, o := range before {

@@ -7,7 +7,7 @@ import (
 	"redhen/provision/ident"
 )
 
-// newEntity is something that came at one time, and left at another.
+// newEntity returns an entity that joined the circle at since and left it at until.
 func newEntity(id, name string, rev uint64, since, until int64, former ...string) namedEntity[string] {
 	return namedEntity[string]{id, name, former, rev, since, until}
 }

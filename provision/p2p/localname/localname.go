@@ -1,4 +1,5 @@
-// Package localname answers for a box's name on the local network.
+// Package localname derives DNS labels from the names of boxes and houses, and answers and sends
+// mDNS queries for those labels on the local network.
 package localname
 
 import (
@@ -19,11 +20,11 @@ import (
 	"golang.org/x/net/ipv6"
 )
 
-// DefaultLabel leads to the box of this house, whatever it is called.
+// DefaultLabel is the label that every box answers to, whatever its name.
 const DefaultLabel = "redhen"
 
-// Responder answers on the local network for NAME.local (mDNS, RFC 6762). Where the
-// network has no multicast it does nothing, and tries again.
+// Responder answers mDNS queries for NAME.local on the local network (RFC 6762). If the network has
+// no multicast, it does nothing and retries later.
 type Responder struct {
 	log *slog.Logger
 
@@ -32,7 +33,7 @@ type Responder struct {
 	changed chan struct{} // capacity 1
 }
 
-// NewResponder makes a responder for the names. A nil logger logs nothing.
+// NewResponder creates a responder for the given names. A nil logger disables logging.
 func NewResponder(log *slog.Logger, names ...string) *Responder {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
@@ -42,7 +43,7 @@ func NewResponder(log *slog.Logger, names ...string) *Responder {
 	return n
 }
 
-// SetNames replaces the names. Each is made a label by Label.
+// SetNames replaces the names. Each name is converted with [DNSLabel].
 func (n *Responder) SetNames(names ...string) {
 	var labels []string
 	for _, name := range names {
@@ -60,15 +61,15 @@ func (n *Responder) SetNames(names ...string) {
 	}
 }
 
-// Labels returns what it answers for, without ".local".
+// Labels returns the labels that the responder answers for, without the ".local" suffix.
 func (n *Responder) Labels() []string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return slices.Clone(n.labels)
 }
 
-// Run answers until ctx ends and returns nil. It begins anew when the names or the
-// machine's addresses change.
+// Run answers queries until ctx is done, and then returns nil. It restarts the mDNS server when the
+// names or the machine's addresses change.
 func (n *Responder) Run(ctx context.Context) error {
 	errorLogged := false
 	for ctx.Err() == nil {
@@ -86,7 +87,8 @@ func (n *Responder) Run(ctx context.Context) error {
 	return nil
 }
 
-// waitForChange waits for new names, another network, the end, or the next try.
+// waitForChange blocks until the names or the machine's addresses change or ctx is done. If retry
+// is set, it also returns after multicastRetryDelay.
 func (n *Responder) waitForChange(ctx context.Context, network string, retry bool) {
 	for i := 0; AddrFingerprint() == network && !(retry && i*int(AddrPollInterval) >= int(multicastRetryDelay)); i++ {
 		t := time.NewTimer(AddrPollInterval)
@@ -102,8 +104,8 @@ func (n *Responder) waitForChange(ctx context.Context, network string, retry boo
 	}
 }
 
-// startServer starts a responder for the present names on the present interfaces; IPv4
-// or IPv6 may be missing.
+// startServer starts an mDNS server for the current names on the current interfaces. Either IPv4 or
+// IPv6 may be unavailable.
 func (n *Responder) startServer() (*mdns.Conn, error) {
 	labels := n.Labels()
 	if len(labels) == 0 {
@@ -147,12 +149,13 @@ func listenMulticast(network, addr string) (*net.UDPConn, error) {
 	return net.ListenUDP(network, a)
 }
 
-// AddrPollInterval is how often the machine's addresses are looked at.
+// AddrPollInterval is how often the machine's addresses are checked for changes.
 const AddrPollInterval = 10 * time.Second
 
-const multicastRetryDelay = time.Minute // the network had no multicast
+const multicastRetryDelay = time.Minute // applies if the network has no multicast
 
-// AddrFingerprint describes the machine's addresses, to tell when they change.
+// AddrFingerprint returns a string that lists the machine's addresses. Callers compare results to
+// detect changes.
 func AddrFingerprint() string {
 	addrs, err := net.InterfaceAddrs()
 	if err != nil {
@@ -166,10 +169,11 @@ func AddrFingerprint() string {
 	return strings.Join(out, " ")
 }
 
-// discardLoggerFactory keeps pion's own words out of the log; what matters Run says.
+// discardLoggerFactory suppresses the log output of the pion mDNS library. [Responder.Run] logs the
+// errors that matter.
 type discardLoggerFactory struct{}
 
-// NewLogger returns a logger that writes nothing.
+// NewLogger returns a logger that discards its output.
 func (discardLoggerFactory) NewLogger(string) logging.LeveledLogger {
 	return &logging.DefaultLeveledLogger{}
 }

@@ -14,24 +14,25 @@ import (
 	"golang.org/x/net/ipv4"
 )
 
-// UnclaimedLabel is answered by boxes that belong to nobody yet.
+// UnclaimedLabel is the mDNS label of boxes that have no keeper yet.
 const UnclaimedLabel = "redhen-new"
 
 const (
-	maxLookupResults = 16   // addresses that Ask returns
-	maxResponseSize  = 1500 // bytes of one answer
+	maxLookupResults = 16   // addresses that Lookup returns
+	maxResponseSize  = 1500 // bytes per response
 )
 
-// Lookup asks the local network who answers to LABEL.local, and listens until ctx ends
-// (RFC 6762 §6.7: from a port of our own, so that the answers come to us alone). It
-// returns IPv4 addresses, ascending; each answered for itself.
+// Lookup sends an mDNS query for LABEL.local and collects responses until ctx is done. It queries
+// from an ephemeral port, so that responses are sent to this socket only (RFC 6762 §6.7). It
+// returns IPv4 addresses in ascending order, and accepts an address only if the response came from
+// that address.
 func Lookup(ctx context.Context, label string) ([]netip.Addr, error) {
 	c, err := net.ListenPacket("udp4", ":0")
 	if err != nil {
 		return nil, fmt.Errorf("ask for %s: %w", label, err)
 	}
 	defer c.Close()
-	defer context.AfterFunc(ctx, func() { c.SetReadDeadline(time.Unix(1, 0)) })() // no error can matter
+	defer context.AfterFunc(ctx, func() { c.SetReadDeadline(time.Unix(1, 0)) })() // an error here is harmless
 	id := uint16(rand.Uint32())
 	if err := sendQueryOnAllInterfaces(c, id, label); err != nil {
 		return nil, err
@@ -40,7 +41,7 @@ func Lookup(ctx context.Context, label string) ([]netip.Addr, error) {
 	for buf := make([]byte, maxResponseSize); len(addrs) < maxLookupResults; {
 		n, from, err := c.ReadFrom(buf)
 		if err != nil {
-			break // ctx ended
+			break // ctx is done
 		}
 		if a, ok := parseResponse(buf[:n], id, label); ok && a == senderIP(from) && !slices.Contains(addrs, a) {
 			addrs = append(addrs, a)
@@ -51,11 +52,12 @@ func Lookup(ctx context.Context, label string) ([]netip.Addr, error) {
 }
 
 func senderIP(a net.Addr) netip.Addr {
-	from, _ := netip.ParseAddrPort(a.String()) // zero is nobody's
+	from, _ := netip.ParseAddrPort(a.String()) // on error, the zero address matches no response
 	return from.Addr().Unmap()
 }
 
-// sendQueryOnAllInterfaces sends the question to each network; it fails when none takes it.
+// sendQueryOnAllInterfaces sends the query on every multicast interface that is up. It fails if the
+// query could not be sent on any of them.
 func sendQueryOnAllInterfaces(c net.PacketConn, id uint16, label string) error {
 	name, err := dnsmessage.NewName(label + ".local.")
 	if err != nil {
@@ -87,7 +89,8 @@ func sendQueryOnAllInterfaces(c net.PacketConn, id uint16, label string) error {
 	return nil
 }
 
-// parseResponse reads an answer to the question of this number: the address it names.
+// parseResponse parses the response to the query with the given ID and returns the address in its A
+// record.
 func parseResponse(b []byte, id uint16, label string) (netip.Addr, bool) {
 	var p dnsmessage.Parser
 	h, err := p.Start(b)

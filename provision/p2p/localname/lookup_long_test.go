@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// TestLookup_FindsResponderOverMulticast: who answers to the name is found, and nobody
-// else.
+// TestLookup_FindsResponderOverMulticast checks that Lookup finds the responder for a label, and
+// finds nothing for a label that no responder has.
 func TestLookup_FindsResponderOverMulticast(t *testing.T) {
 	if !runInNetworkNamespace(t) {
 		return

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 )
 
-// buildDNSMessage is what a box at this address says of a name.
+// buildDNSMessage builds a DNS message that resolves name to 192.168.1.41.
 func buildDNSMessage(t testing.TB, id uint16, name string, response bool) []byte {
 	t.Helper()
 	n := dnsmessage.MustNewName(name)

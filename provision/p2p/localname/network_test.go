@@ -10,9 +10,9 @@ import (
 	"testing"
 )
 
-// runInNetworkNamespace keeps a test's multicast off the machine's network. It runs the test again in a new
-// process with a network namespace of its own. It returns true in that process, and false in the
-// first one.
+// runInNetworkNamespace keeps a test's multicast traffic off the machine's network. It runs the
+// test again in a child process that has its own network namespace. It returns true in the child
+// process and false in the parent.
 func runInNetworkNamespace(t *testing.T) bool {
 	const childEnvVar = "REDHEN_TEST_INSIDE"
 	cmd := exec.Command("ip", "-batch", "-")

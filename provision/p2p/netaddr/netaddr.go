@@ -1,4 +1,5 @@
-// Package netaddr converts between the addresses of the network and those of libp2p.
+// Package netaddr classifies IP addresses and converts between netip addresses and libp2p
+// multiaddrs.
 package netaddr
 
 import (
@@ -10,33 +11,33 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 )
 
-// cgnatPrefix is the shared space behind a provider's NAT (RFC 6598): a router that maps
-// a port there has mapped nothing.
+// cgnatPrefix is the shared address space behind a carrier-grade NAT (RFC 6598). A port mapping on
+// such an address is useless.
 var cgnatPrefix = netip.MustParsePrefix("100.64.0.0/10")
 
-// IsCGNAT reports whether an address belongs to the space behind a provider's NAT.
+// IsCGNAT reports whether an address is in the shared address space behind a carrier-grade NAT.
 func IsCGNAT(a netip.Addr) bool { return cgnatPrefix.Contains(a) }
 
-// IsPublic reports whether an address can be reached from anywhere.
+// IsPublic reports whether an address is routable on the public internet.
 func IsPublic(a netip.Addr) bool {
 	return a.IsGlobalUnicast() && !a.IsPrivate() && !cgnatPrefix.Contains(a)
 }
 
-// Multiaddrs returns the multiaddrs of one address, TCP first.
+// Multiaddrs returns the TCP and QUIC multiaddrs for an address, in that order.
 func Multiaddrs(a netip.AddrPort) []ma.Multiaddr {
 	return []ma.Multiaddr{TCPMultiaddr(a), QUICMultiaddr(a)}
 }
 
-// IsTCP reports whether an address is one of TCP.
+// IsTCP reports whether a multiaddr uses TCP.
 func IsTCP(a ma.Multiaddr) bool {
 	_, err := a.ValueForProtocol(ma.P_TCP)
 	return err == nil
 }
 
-// TCPMultiaddr returns the multiaddr of an address for TCP.
+// TCPMultiaddr returns the TCP multiaddr for an address.
 func TCPMultiaddr(a netip.AddrPort) ma.Multiaddr { return mustMultiaddr(net.TCPAddrFromAddrPort(a)) }
 
-// QUICMultiaddr returns the multiaddr of an address for QUIC.
+// QUICMultiaddr returns the QUIC multiaddr for an address.
 func QUICMultiaddr(a netip.AddrPort) ma.Multiaddr {
 	return mustMultiaddr(net.UDPAddrFromAddrPort(a)).Encapsulate(ma.StringCast("/quic-v1"))
 }
@@ -44,12 +45,13 @@ func QUICMultiaddr(a netip.AddrPort) ma.Multiaddr {
 func mustMultiaddr(a net.Addr) ma.Multiaddr {
 	m, err := manet.FromNetAddr(a)
 	if err != nil {
-		panic(err) // TCP and UDP addresses have multiaddrs
+		panic(err) // every TCP and UDP address has a multiaddr
 	}
 	return m
 }
 
-// AddrPort reads the IP address and port of a multiaddr; zero when it has none.
+// AddrPort returns the IP address and port of a multiaddr. It returns the zero value for a relay
+// address and for a multiaddr that lacks either part.
 func AddrPort(m ma.Multiaddr) netip.AddrPort {
 	if _, err := m.ValueForProtocol(ma.P_CIRCUIT); err == nil {
 		return netip.AddrPort{}

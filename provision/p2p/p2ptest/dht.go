@@ -12,9 +12,9 @@ import (
 	libp2pquic "github.com/libp2p/go-libp2p/p2p/transport/quic"
 )
 
-// StartPublicDHT puts a small public DHT onto the internet. Its computers relay as public
-// ones do: two minutes and 128 KiB for each connection. Boxes that start later on this
-// internet are allowed to use it.
+// StartPublicDHT adds a small public DHT of count peers to the simulated internet. The peers relay
+// with the limits of real public relays: two minutes and 128 KiB per connection. Boxes that start
+// later on this network have the DHT fallback enabled.
 func (n *Network) StartPublicDHT(t testing.TB, count int) {
 	t.Helper()
 	var hosts []host.Host

@@ -12,18 +12,19 @@ import (
 	"redhen/provision/p2p"
 )
 
-// Rule: where no member can be called, strangers tell where boxes are and pass the
-// first words; what NATs allow becomes direct, and nothing else becomes a link.
+// TestNATMatrix_WithoutPublicMember checks that boxes find each other through the public DHT and
+// its relays when no member is reachable. The link must become direct if the NATs allow it, and
+// otherwise there must be no link.
 func TestNATMatrix_WithoutPublicMember(t *testing.T) {
 	forEachNATPair(t, func(t *testing.T, x, y NATType) {
 		n := New(Config{Latency: 20 * time.Millisecond})
 		n.StartPublicDHT(t, 5)
 		a, b := startEchoBox(t, n.AddRouter(x).AddMachine(), 1), startEchoBox(t, n.AddRouter(y).AddMachine(), 2)
 		members := []p2p.Member{{Box: a.Self()}, {Box: b.Self()}}
-		a.SetMembers(members) // and neither knows any address of the other
+		a.SetMembers(members) // neither box knows an address of the other
 		b.SetMembers(members)
 		if !canHolePunch(x, y) {
-			time.Sleep(3 * time.Minute) // a stranger that relays is changed after two at the latest
+			time.Sleep(3 * time.Minute) // a public relay is replaced after at most two minutes
 			if a.LinkStateTo(b) != p2p.LinkDown || b.LinkStateTo(a) != p2p.LinkDown {
 				t.Errorf("linked: %v, %v", a.LinkStateTo(b), b.LinkStateTo(a))
 			}
@@ -35,7 +36,8 @@ func TestNATMatrix_WithoutPublicMember(t *testing.T) {
 	})
 }
 
-// Rule: strangers help only while they are needed, and only if they may.
+// TestDHTFallback_UsedOnlyWhenNeededAndEnabled checks that the DHT fallback is used only while it
+// is both needed and enabled.
 func TestDHTFallback_UsedOnlyWhenNeededAndEnabled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{Latency: 20 * time.Millisecond})
@@ -67,8 +69,9 @@ func TestDHTFallback_UsedOnlyWhenNeededAndEnabled(t *testing.T) {
 	})
 }
 
-// Rule: a ticket of 30 days ago leads to the inviter's box at its new address, though
-// nobody can be called and no address on the ticket is right.
+// TestDHTFallback_FindsInviterFromStaleTicket checks that a 30-day-old ticket still leads to the
+// inviter's box at its new address, although no box is reachable from the internet and all
+// addresses on the ticket are stale.
 func TestDHTFallback_FindsInviterFromStaleTicket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{Latency: 20 * time.Millisecond})
@@ -81,7 +84,7 @@ func TestDHTFallback_FindsInviterFromStaleTicket(t *testing.T) {
 		old := p2p.PairingTarget{Box: inviter.Self(), Addrs: []netip.AddrPort{netip.AddrPortFrom(home.WANAddr(), 31000)}}
 		time.Sleep(10 * time.Minute)
 		home.ChangeWANAddr()
-		time.Sleep(75 * time.Minute) // told to strangers anew
+		time.Sleep(75 * time.Minute) // long enough for a new DHT announcement
 		joiner := startEchoBox(t, n.AddRouter(PortRestricted).AddMachine(), 2)
 		begun := time.Now()
 		for joiner.ConnectPartner(t.Context(), old) != nil {

@@ -12,8 +12,9 @@ import (
 	"redhen/provision/p2p"
 )
 
-// A connection on which something comes every second is spared its beats. It has them again while somebody measures,
-// and is closed as soon as any other when nothing comes any more.
+// TestHeartbeat_SkippedWhileDataArrives checks that a connection that receives data every second
+// skips its heartbeats, except while they are forced. When the data stops, the connection must be
+// closed as quickly as any other.
 func TestHeartbeat_SkippedWhileDataArrives(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{Latency: 25 * time.Millisecond})
@@ -21,7 +22,7 @@ func TestHeartbeat_SkippedWhileDataArrives(t *testing.T) {
 		a, b := startEchoBox(t, machineA, 1), startEchoBox(t, machineB, 2)
 		FormCircle(t, a, b)
 		waitForLinkState(t, a, b, p2p.LinkDirect, 10*time.Second)
-		time.Sleep(10 * time.Second) // one connection is left
+		time.Sleep(10 * time.Second) // only one connection remains after this
 		sendByteEverySecond(t, a, b)
 		sendByteEverySecond(t, b, a)
 		time.Sleep(10 * time.Second)
@@ -42,7 +43,8 @@ func TestHeartbeat_SkippedWhileDataArrives(t *testing.T) {
 	})
 }
 
-// sendByteEverySecond has a box send another a byte every second, which that one hears.
+// sendByteEverySecond makes one box send a byte to another every second. The receiver reports each
+// byte with RecordActivity.
 func sendByteEverySecond(t *testing.T, from, to *Box) {
 	const protocol = "/test/chatter/1"
 	to.Handle(protocol, p2p.AllowMembers, func(_ context.Context, _ ident.BoxID, s p2p.Stream) {
@@ -54,7 +56,7 @@ func sendByteEverySecond(t *testing.T, from, to *Box) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	go func() { // ends with the test
+	go func() { // exits when the test ends
 		for tick := time.Tick(time.Second); ; {
 			select {
 			case <-tick:

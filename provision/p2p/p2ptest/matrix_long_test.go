@@ -15,7 +15,7 @@ import (
 
 const mailboxProtocol = "/test/mail/1"
 
-// mailbox takes numbered messages, in order, and says so.
+// mailbox accepts numbered messages in order and acknowledges the last one accepted.
 type mailbox struct{ lastAccepted int }
 
 func (m *mailbox) handleMessage(_ context.Context, _ ident.BoxID, s p2p.Stream) {
@@ -31,7 +31,7 @@ func (m *mailbox) handleMessage(_ context.Context, _ ident.BoxID, s p2p.Stream) 
 	wire.Write(s, m.lastAccepted)
 }
 
-// sendUntilAcked sends message n until it is taken.
+// sendUntilAcked sends message n repeatedly until it is acknowledged.
 func sendUntilAcked(ctx context.Context, from, to *Box, n int) error {
 	for ctx.Err() == nil {
 		changed := from.Changed()
@@ -58,8 +58,9 @@ func sendUntilAcked(ctx context.Context, from, to *Box, n int) error {
 	return ctx.Err()
 }
 
-// Rule: of 24 hours in which every home gets a new address at its own time of night,
-// no message is lost, and none is late by more than the healing takes.
+// TestLink_SurvivesDayOfAddressChanges simulates 24 hours in which each home gets a new address at
+// a different time of night. No message may be lost or be delayed for longer than reconnecting
+// takes.
 func TestLink_SurvivesDayOfAddressChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{Latency: 20 * time.Millisecond, LossRate: 0.002})

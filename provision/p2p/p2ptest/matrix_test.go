@@ -12,20 +12,21 @@ import (
 )
 
 const (
-	maxLinkTime     = 2 * time.Second // a link there must be after the start
-	maxRecoveryTime = 5 * time.Second // after an address changed
+	maxLinkTime     = 2 * time.Second // from startup until a link exists
+	maxRecoveryTime = 5 * time.Second // from an address change until the link is back
 )
 
 func allNATTypes() []NATType {
 	return []NATType{FullCone, AddressRestricted, PortRestricted, Symmetric}
 }
 
-// canHolePunch says whether two NATs let a direct connection through at all (RFC 5128).
+// canHolePunch reports whether two NAT types allow a direct connection at all (RFC 5128).
 func canHolePunch(x, y NATType) bool {
 	return !(x == Symmetric && y >= PortRestricted || y == Symmetric && x >= PortRestricted)
 }
 
-// expectedLinkState is the best state that two NATs allow while a member can be reached from outside.
+// expectedLinkState returns the best link state that two NAT types allow while some member is
+// reachable from the internet.
 func expectedLinkState(x, y NATType) p2p.LinkState {
 	if canHolePunch(x, y) {
 		return p2p.LinkDirect
@@ -33,7 +34,7 @@ func expectedLinkState(x, y NATType) p2p.LinkState {
 	return p2p.LinkRelayed
 }
 
-// forEachNATPair runs a test for every ordered pair of NATs, each in a bubble of its own.
+// forEachNATPair runs f for every ordered pair of NAT types, each in its own synctest bubble.
 func forEachNATPair(t *testing.T, f func(t *testing.T, x, y NATType)) {
 	for _, x := range allNATTypes() {
 		for _, y := range allNATTypes() {
@@ -44,8 +45,9 @@ func forEachNATPair(t *testing.T, f func(t *testing.T, x, y NATType)) {
 	}
 }
 
-// Rule: with a public member every two homes are linked within 2 s, directly where
-// their NATs allow it; after the address of either changed, again within 5 s.
+// TestNATMatrix_WithPublicMember checks that any two homes are linked within 2 s if the circle has
+// a public member, directly if their NATs allow it. After either address changes, they must be
+// linked again within 5 s.
 func TestNATMatrix_WithPublicMember(t *testing.T) {
 	forEachNATPair(t, func(t *testing.T, x, y NATType) {
 		n := New(Config{Latency: 20 * time.Millisecond})
@@ -72,7 +74,8 @@ func waitForMutualState(t testing.TB, a, b *Box, want p2p.LinkState, timeout tim
 	return a.WaitFor(t, want.String(), timeout, func() bool { return a.LinkStateTo(b) == want && b.LinkStateTo(a) == want })
 }
 
-// Rule: where UDP does not pass, TCP to a member does, and everybody else is reached through it.
+// TestNATMatrix_UDPBlocked checks that a box on a network that blocks UDP connects to a public
+// member over TCP and reaches the other boxes through that member.
 func TestNATMatrix_UDPBlocked(t *testing.T) {
 	for _, x := range allNATTypes() {
 		t.Run(x.String(), func(t *testing.T) {
@@ -90,8 +93,7 @@ func TestNATMatrix_UDPBlocked(t *testing.T) {
 	}
 }
 
-// Rule: two NATs one behind the other pass like the stricter of both; two homes
-// behind one provider's NAT are direct only if that does hairpin.
+// TestNATMatrix_DoubleNAT checks that two nested NATs behave like the stricter of the two.
 func TestNATMatrix_DoubleNAT(t *testing.T) {
 	for _, c := range []struct {
 		outer, inner, other NATType
@@ -116,6 +118,8 @@ func TestNATMatrix_DoubleNAT(t *testing.T) {
 	}
 }
 
+// TestNATMatrix_Hairpin checks that two homes behind the same carrier-grade NAT connect directly
+// only if that NAT supports hairpinning.
 func TestNATMatrix_Hairpin(t *testing.T) {
 	for hairpin, want := range map[bool]p2p.LinkState{true: p2p.LinkDirect, false: p2p.LinkRelayed} {
 		t.Run(fmt.Sprint(hairpin), func(t *testing.T) {
@@ -132,7 +136,8 @@ func TestNATMatrix_Hairpin(t *testing.T) {
 	}
 }
 
-// Rule: a forwarded port is as good as a public address, also over TCP.
+// TestLink_DirectThroughForwardedPort checks that a forwarded port works as well as a public
+// address, even over TCP.
 func TestLink_DirectThroughForwardedPort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{Latency: 20 * time.Millisecond})
@@ -150,13 +155,13 @@ func TestLink_DirectThroughForwardedPort(t *testing.T) {
 	})
 }
 
-// Rule: 5 % loss costs time, no links.
+// TestNATMatrix_PacketLoss checks that 5% packet loss causes delays but does not break links.
 func TestNATMatrix_PacketLoss(t *testing.T) {
 	for seed := range uint64(3) {
 		synctest.Test(t, func(t *testing.T) {
 			n := New(Config{Latency: 20 * time.Millisecond, LossRate: 0.05, Seed: seed})
 			relay, a, b, _, _ := startTwoHomesAndRelay(t, n, PortRestricted, PortRestricted)
-			waitForMutualState(t, a, b, p2p.LinkDirect, 2*time.Minute) // a punch that failed is tried again after 5 s, then 10 s, and so on
+			waitForMutualState(t, a, b, p2p.LinkDirect, 2*time.Minute) // a failed hole punch is retried after 5 s, then 10 s, and so on
 			time.Sleep(20 * time.Second)
 			since := map[*Box]time.Time{b: linkTo(a, b).Since, relay: linkTo(a, relay).Since}
 			time.Sleep(30 * time.Minute)
@@ -169,8 +174,8 @@ func TestNATMatrix_PacketLoss(t *testing.T) {
 	}
 }
 
-// Rule: a line that comes and goes is used while it is there, and nothing flaps
-// once it stays.
+// TestLink_RecoversFromFlappingUplink checks that links recover after an uplink has repeatedly gone
+// down and up, and that they stay stable once the uplink does.
 func TestLink_RecoversFromFlappingUplink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{Latency: 20 * time.Millisecond})
@@ -192,5 +197,6 @@ func TestLink_RecoversFromFlappingUplink(t *testing.T) {
 	})
 }
 
-// slowHeartbeatInterval is slow, or a day of beats would take minutes.
+// slowHeartbeatInterval is a long heartbeat interval. With the default, simulating a day would take
+// minutes.
 const slowHeartbeatInterval = 30 * time.Second

@@ -1,12 +1,13 @@
-// Package p2ptest is a simulated internet under unmodified p2p hosts: latency, loss,
-// bandwidth, routers with NATs of every type, addresses that change, cables that are cut.
+// Package p2ptest simulates an internet on which unmodified p2p hosts can run. It models latency,
+// packet loss, bandwidth, routers with every type of NAT, address changes and unplugged cables.
 //
-// It is for tests inside a testing/synctest bubble: minutes pass in milliseconds.
-// It carries UDP and TCP; there is no multicast.
+// The package is meant for tests inside a testing/synctest bubble, where minutes pass in
+// milliseconds. It carries UDP and TCP, but not multicast.
 //
 //	synctest.Test(t, func(t *testing.T) {
 //		net := p2ptest.New(p2ptest.Config{Latency: 20 * time.Millisecond})
-//		a := p2ptest.StartBox(t, net.Router(p2ptest.PortRestricted).Spot(), p2p.Config{Key: key})
+//		machine := net.AddRouter(p2ptest.PortRestricted).AddMachine()
+//		a := p2ptest.StartBox(t, machine, p2p.Config{Key: key})
 //		…
 //	})
 package p2ptest
@@ -31,38 +32,38 @@ import (
 	"redhen/provision/p2p"
 )
 
-// ListenPort is where every host on the simulated internet listens.
+// ListenPort is the port on which every host on the simulated internet listens.
 const ListenPort = 4717
 
-// Config says how the simulated internet behaves. Zero: no delay, no loss.
+// Config configures the simulated internet. The zero value means no latency and no loss.
 type Config struct {
-	Latency  time.Duration // one way, between any two routers or public spots
-	LossRate float64       // share of packets lost on that way, 0 to 1
-	Seed     uint64        // of losses and of ports that NATs choose
+	Latency  time.Duration // one way, between any two routers or public machines
+	LossRate float64       // fraction of packets lost on that path, from 0 to 1
+	Seed     uint64        // seeds packet loss and the ports that NATs choose
 }
 
-// Network is one simulated internet.
+// Network is a simulated internet.
 type Network struct {
 	cfg            Config
-	bootstrapPeers []peer.AddrInfo // whom boxes ask first; set before boxes start
+	bootstrapPeers []peer.AddrInfo // DHT bootstrap peers; set before boxes start
 
-	randMu sync.Mutex // guards rand; no lock is taken while it is held
+	randMu sync.Mutex // guards rand; no other lock is acquired while it is held
 	rand   *rand.Rand
 
-	mu            sync.Mutex                    // taken before that of a router
+	mu            sync.Mutex                    // must be acquired before Router.mu
 	publicSockets map[netip.AddrPort]*udpSocket // sockets with a public address
-	routers       map[netip.Addr]*Router        // by public address
+	routers       map[netip.Addr]*Router        // keyed by public address
 	tcpListeners  map[tcpListenerKey]*tcpListener
-	lastAddr      uint32 // lastAddr public address given out
+	lastAddr      uint32 // the last public address that was assigned
 }
 
-// udpPacket is one UDP datagram under way.
+// udpPacket is a UDP datagram in transit.
 type udpPacket struct {
 	src, dst netip.AddrPort
 	body     []byte
 }
 
-// New makes an empty internet.
+// New creates an empty simulated internet.
 func New(cfg Config) *Network {
 	return &Network{
 		cfg:           cfg,
@@ -73,14 +74,15 @@ func New(cfg Config) *Network {
 	}
 }
 
-// allocatePublicAddr gives out public addresses, 8.0.0.1 and on. Only globally routable ones
-// are punched towards. Callers hold n.mu.
+// allocatePublicAddr assigns the next public address, starting at 8.0.0.1. Hole punching works only
+// with globally routable addresses. The caller must hold n.mu.
 func (n *Network) allocatePublicAddr() netip.Addr {
 	n.lastAddr++
 	return netip.AddrFrom4([4]byte{8, byte(n.lastAddr >> 16), byte(n.lastAddr >> 8), byte(n.lastAddr)})
 }
 
-// routePacket carries a packet over the public part to whoever has the address on arrival.
+// routePacket carries a packet across the public internet to the socket or router that has the
+// destination address when the packet arrives.
 func (n *Network) routePacket(p udpPacket) {
 	if n.shouldDropPacket() {
 		return
@@ -98,14 +100,14 @@ func (n *Network) routePacket(p udpPacket) {
 	})
 }
 
-// shouldDropPacket draws whether a packet is lost.
+// shouldDropPacket randomly decides whether a packet is lost.
 func (n *Network) shouldDropPacket() bool {
 	n.randMu.Lock()
 	defer n.randMu.Unlock()
 	return n.rand.Float64() < n.cfg.LossRate
 }
 
-// randomPort draws a high port.
+// randomPort returns a random high port.
 func (n *Network) randomPort() uint16 {
 	n.randMu.Lock()
 	defer n.randMu.Unlock()
@@ -120,21 +122,23 @@ func runAfter(d time.Duration, f func()) {
 	time.AfterFunc(d, f)
 }
 
-// Machine is a place to plug one box in. A box restarted on it keeps its address.
+// Machine is a simulated machine on which one box can run. A box that restarts on the same machine
+// keeps its address.
 type Machine struct {
 	net       *Network
-	router    *Router // nil: the spot has a public address itself
+	router    *Router // nil if the machine has a public address
 	addr      netip.Addr
 	unplugged atomic.Bool
 
 	mu        sync.Mutex
-	bytesSent map[netip.Addr]int // see Sent
+	bytesSent map[netip.Addr]int // see BytesSentTo
 }
 
-// packetHeaderSize is the bytes of the headers of a packet.
+// packetHeaderSize is the combined size in bytes of the IP and UDP headers of a packet.
 const packetHeaderSize = 28
 
-// BytesSentTo returns the bytes of all UDP packets from the spot to an address, with their headers.
+// BytesSentTo returns the total size, including headers, of the UDP packets that the machine has
+// sent to an address.
 func (s *Machine) BytesSentTo(to netip.Addr) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -150,21 +154,21 @@ func (s *Machine) countSentBytes(p udpPacket) {
 	s.bytesSent[p.dst.Addr()] += packetHeaderSize + len(p.body)
 }
 
-// SetUnplugged pulls the box's own cable, or puts it back: nothing leaves the spot and
-// nothing arrives, also within the home.
+// SetUnplugged unplugs or reconnects the machine's own cable. While it is unplugged, the machine
+// neither sends nor receives anything, even within its home network.
 func (s *Machine) SetUnplugged(unplugged bool) { s.unplugged.Store(unplugged) }
 
-// AddMachine returns a new place with a public address of its own.
+// AddMachine adds a machine that has its own public address.
 func (n *Network) AddMachine() *Machine {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return &Machine{net: n, addr: n.allocatePublicAddr()}
 }
 
-// Addr returns the address that a box on the spot gives itself.
+// Addr returns the local address on which a box on this machine listens.
 func (s *Machine) Addr() netip.AddrPort { return netip.AddrPortFrom(s.addr, ListenPort) }
 
-// HostConfig completes cfg for a box on this spot.
+// HostConfig returns cfg with the network settings for a box on this machine filled in.
 func (s *Machine) HostConfig(cfg p2p.Config) p2p.Config {
 	cfg.ListenIP, cfg.Port, cfg.MDNS, cfg.PortMap = s.addr, ListenPort, false, true
 	cfg.FindRouter = s.findRouter
@@ -173,7 +177,8 @@ func (s *Machine) HostConfig(cfg p2p.Config) p2p.Config {
 	return cfg
 }
 
-// transportOptions has a libp2p host send from the spot.
+// transportOptions returns the options that make a libp2p host use this machine's simulated
+// sockets.
 func (s *Machine) transportOptions() []libp2p.Option {
 	return []libp2p.Option{
 		libp2p.QUICReuse(newQUICConnManager,
@@ -193,10 +198,10 @@ func newQUICConnManager(l fx.Lifecycle, key quic.StatelessResetKey, token quic.T
 	return cm, err
 }
 
-// fixedSourceIP is the address from which the box sends, whatever the destination.
+// fixedSourceIP is a source address selector that returns the same address for every destination.
 type fixedSourceIP net.IP
 
-// PreferredSourceIPForDestination returns the address of the spot.
+// PreferredSourceIPForDestination returns the address of the machine.
 func (s fixedSourceIP) PreferredSourceIPForDestination(*net.UDPAddr) (net.IP, error) {
 	return net.IP(s), nil
 }
@@ -207,10 +212,10 @@ type Box struct {
 	stop func()
 }
 
-// Stop ends the host and waits until it has. It may be called again.
+// Stop stops the host and waits until it has shut down. It may be called more than once.
 func (b *Box) Stop() { b.stop() }
 
-// StartBox runs a host on the spot until Stop, or until the test ends.
+// StartBox creates a host on the machine and runs it until [Box.Stop] is called or the test ends.
 func StartBox(t testing.TB, machine *Machine, cfg p2p.Config) *Box {
 	t.Helper()
 	h, err := p2p.New(machine.HostConfig(cfg))
@@ -220,7 +225,7 @@ func StartBox(t testing.TB, machine *Machine, cfg p2p.Config) *Box {
 	return RunBox(t, h)
 }
 
-// RunBox runs a host that was made already, so that handlers can be set before.
+// RunBox runs an existing host. This lets the caller register handlers first.
 func RunBox(t testing.TB, h *p2p.Host) *Box {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -236,8 +241,8 @@ func RunBox(t testing.TB, h *p2p.Host) *Box {
 	return b
 }
 
-// FormCircle makes the boxes members of one circle, each knowing only what the others'
-// Addrs say at this moment.
+// FormCircle makes the boxes members of one circle. Each box learns only the addresses that the
+// others report at the time of the call.
 func FormCircle(t testing.TB, boxes ...*Box) {
 	t.Helper()
 	var members []p2p.Member
@@ -254,7 +259,7 @@ func FormCircle(t testing.TB, boxes ...*Box) {
 	}
 }
 
-// LinkStateTo returns how a box reaches another.
+// LinkStateTo returns the state of the link from b to another box.
 func (b *Box) LinkStateTo(to *Box) p2p.LinkState {
 	for _, l := range b.Links() {
 		if l.Box == to.Self() {
@@ -264,8 +269,8 @@ func (b *Box) LinkStateTo(to *Box) p2p.LinkState {
 	return p2p.LinkDown
 }
 
-// WaitFor waits until cond holds, looking at every change and every 50 ms, and returns
-// how long that took. It ends the test after max.
+// WaitFor waits until cond is true and returns how long that took. It checks after every change of
+// the host and every 50 ms, and fails the test after timeout.
 func (b *Box) WaitFor(t testing.TB, what string, timeout time.Duration, cond func() bool) time.Duration {
 	t.Helper()
 	begun := time.Now()

@@ -19,7 +19,7 @@ const echoProtocol = "/test/echo/1"
 
 func echoHandler(_ context.Context, _ ident.BoxID, s p2p.Stream) { io.Copy(s, s); s.CloseWrite() }
 
-// boxConfig names a box by a seed.
+// boxConfig returns the configuration of a box whose key is derived from seed.
 func boxConfig(t testing.TB, seed byte) p2p.Config {
 	t.Helper()
 	key, err := ident.KeyFromSeed(bytes.Repeat([]byte{seed}, 32))
@@ -33,15 +33,17 @@ func boxConfig(t testing.TB, seed byte) p2p.Config {
 	return cfg
 }
 
-// startEchoBox starts a host with an echo on the spot, in a bubble of synctest.
+// startEchoBox starts a host with an echo handler on the machine. It must be called in a synctest
+// bubble.
 func startEchoBox(t testing.TB, machine *Machine, seed byte) *Box {
 	t.Helper()
 	b := startEchoBoxWithDir(t, machine, seed, "")
-	synctest.Wait() // it serves now
+	synctest.Wait() // wait until the host is serving
 	return b
 }
 
-// startEchoBoxWithDir is box with a folder for its address book; it may not serve yet.
+// startEchoBoxWithDir is like startEchoBox but keeps the address book in dir. The host may not be
+// serving yet when it returns.
 func startEchoBoxWithDir(t testing.TB, machine *Machine, seed byte, dir string) *Box {
 	t.Helper()
 	cfg := boxConfig(t, seed)
@@ -63,7 +65,7 @@ func checkEcho(t testing.TB, a, b *Box) {
 	}
 	defer s.Close()
 	s.SetDeadline(time.Now().Add(10 * time.Second))
-	want := bytes.Repeat([]byte("cluck "), 50_000) // more than a default relay lets through
+	want := bytes.Repeat([]byte("cluck "), 50_000) // more than a relay with default limits forwards
 	go func() { s.Write(want); s.CloseWrite() }()
 	if got, err := io.ReadAll(s); err != nil || !bytes.Equal(got, want) {
 		t.Errorf("echo of %d bytes: got %d, %v", len(want), len(got), err)
@@ -85,7 +87,8 @@ func TestLink_DirectBetweenPublicBoxes(t *testing.T) {
 	})
 }
 
-// home starts a circle of a public box and two in homes behind the NATs.
+// startTwoHomesAndRelay starts a circle of one public box and two boxes behind NATs of the given
+// types.
 func startTwoHomesAndRelay(t testing.TB, n *Network, x, y NATType) (relay, a, b *Box, ra, rb *Router) {
 	t.Helper()
 	ra, rb = n.AddRouter(x), n.AddRouter(y)
@@ -103,7 +106,8 @@ func relayBetween(a, b *Box) ident.BoxID {
 	return ""
 }
 
-// The largest circle that the tests know: one public box, eight homes of every kind.
+// TestLink_ConnectsAllNineHouses tests the largest circle in this package: one public box and eight
+// homes that cover all NAT types.
 func TestLink_ConnectsAllNineHouses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{Latency: 20 * time.Millisecond, LossRate: 0.005})
@@ -122,7 +126,7 @@ func TestLink_ConnectsAllNineHouses(t *testing.T) {
 				return len(b.Links()) == 8
 			})
 		}
-		time.Sleep(90 * time.Second) // a relayed link has tried to become direct four times
+		time.Sleep(90 * time.Second) // time for four attempts to make a relayed link direct
 		count := map[p2p.LinkState]int{}
 		for _, b := range boxes {
 			for _, l := range b.Links() {

@@ -8,21 +8,21 @@ import (
 	"redhen/provision/p2p/portmap"
 )
 
-// PortMapPolicy is what a router does when a box asks it to pass a port through.
+// PortMapPolicy determines how a router responds to port mapping requests.
 type PortMapPolicy int
 
 const (
-	// PortMapUnsupported: it does not answer at all, as most routers do as delivered.
+	// PortMapUnsupported makes the router ignore requests, as most routers do by default.
 	PortMapUnsupported PortMapPolicy = iota
-	// PortMapRefuse: it answers, and refuses.
+	// PortMapRefuse makes the router answer and refuse.
 	PortMapRefuse
-	// PortMapAllow: it passes the port through.
+	// PortMapAllow makes the router forward the port.
 	PortMapAllow
-	// PortMapFakeSuccess: it says that it passes the port through, and does not.
+	// PortMapFakeSuccess makes the router report success without forwarding the port.
 	PortMapFakeSuccess
 )
 
-// SetPortMapPolicy says what the router does when it is asked to pass a port through.
+// SetPortMapPolicy sets how the router responds to port mapping requests.
 func (r *Router) SetPortMapPolicy(m PortMapPolicy) {
 	r.net.mu.Lock()
 	r.portMapPolicy = m
@@ -43,10 +43,10 @@ func (s *Machine) findRouter(context.Context) (portmap.Mapper, error) {
 	return fakePortMapper{s}, nil
 }
 
-// fakePortMapper is the router as a box on the spot talks to it.
+// fakePortMapper implements [portmap.Mapper] for the router of a machine.
 type fakePortMapper struct{ machine *Machine }
 
-// AddMapping has the port passed through, if the router does that.
+// AddMapping forwards the port if the router's policy allows it.
 func (u fakePortMapper) AddMapping(context.Context, string, int) error {
 	n, r := u.machine.net, u.machine.router
 	n.mu.Lock()
@@ -61,7 +61,7 @@ func (u fakePortMapper) AddMapping(context.Context, string, int) error {
 	return errors.New("refused")
 }
 
-// GetMapping returns where the port is on the outside of the router.
+// GetMapping returns the external address of the port on the router.
 func (u fakePortMapper) GetMapping(_ string, port int) (netip.AddrPort, bool) {
 	n, r := u.machine.net, u.machine.router
 	n.mu.Lock()
@@ -69,5 +69,5 @@ func (u fakePortMapper) GetMapping(_ string, port int) (netip.AddrPort, bool) {
 	return netip.AddrPortFrom(r.wanAddr, uint16(port)), r.portMapPolicy >= PortMapAllow
 }
 
-// Close does nothing: ports stay passed through.
+// Close does nothing. The ports stay forwarded.
 func (u fakePortMapper) Close() error { return nil }

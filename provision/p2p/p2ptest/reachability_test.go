@@ -13,8 +13,8 @@ import (
 	"redhen/provision/p2p/portmap"
 )
 
-// Rule: a box knows whether it is reached from outside, and what keeps it from being so;
-// the others know it too, from its signed record.
+// TestReachability_DiagnosesObstacle checks that a box determines whether it is reachable from the
+// internet and, if not, why. The other boxes must learn the same from its signed record.
 func TestReachability_DiagnosesObstacle(t *testing.T) {
 	home := func(nat NATType, m PortMapPolicy, udp bool) func(*Network) *Machine {
 		return func(n *Network) *Machine {
@@ -50,7 +50,7 @@ func TestReachability_DiagnosesObstacle(t *testing.T) {
 				a, x, y := startEchoBox(t, c.machine(n), 1), startEchoBox(t, n.AddMachine(), 2), startEchoBox(t, n.AddMachine(), 3)
 				FormCircle(t, a, x, y)
 				a.WaitFor(t, "an outlook", 2*time.Minute, func() bool { return a.Reachability().Obstacle == c.want })
-				time.Sleep(time.Minute) // and it stays
+				time.Sleep(time.Minute) // the diagnosis must stay the same
 				o := a.Reachability()
 				if o.Obstacle != c.want || o.PortMapStatus != c.router || o.SymmetricNAT != c.symmetricNAT {
 					t.Errorf("outlook %+v, want wall %d, router %v, strict %v", o, c.want, c.router, c.symmetricNAT)
@@ -67,7 +67,8 @@ func TestReachability_DiagnosesObstacle(t *testing.T) {
 	}
 }
 
-// Rule: the answer follows the address: after a move the old one does not count.
+// TestReachability_FollowsAddressChange checks that reachability is tested again after an address
+// change and that the old address no longer counts.
 func TestReachability_FollowsAddressChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{Latency: 20 * time.Millisecond})
@@ -91,8 +92,8 @@ func TestReachability_FollowsAddressChange(t *testing.T) {
 	})
 }
 
-// Rule: a member that can be reached from outside is preferred as a relay, and makes
-// the circle one that can be found again.
+// TestHasPublicEntryPoint_TracksPublicMember checks that boxes behind NATs know that the circle has
+// a publicly reachable member, and notice when that member stops.
 func TestHasPublicEntryPoint_TracksPublicMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{Latency: 20 * time.Millisecond})

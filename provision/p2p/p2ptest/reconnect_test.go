@@ -42,11 +42,11 @@ func TestLink_ReconnectsAfterRestartOfAnyBox(t *testing.T) {
 				linked := func(a, b *Box) func() bool { return func() bool { return a.LinkStateTo(b) != p2p.LinkDown } }
 				boxes[1].WaitFor(t, "a link", 30*time.Second, linked(boxes[1], boxes[2]))
 				time.Sleep(20 * time.Second)
-				for i := range boxes { // also the public one, through which the others met
+				for i := range boxes { // includes the public box through which the others met
 					boxes[i].Stop()
 					time.Sleep(10 * time.Minute)
 					boxes[i] = startEchoBoxWithDir(t, machines[i], byte(i+1), dirs[i])
-					boxes[i].SetMembers(members) // and nothing else: the book knows the way
+					boxes[i].SetMembers(members) // no hints: the address book has the addresses
 					for j := range boxes {
 						if j != i {
 							d := boxes[i].WaitFor(t, fmt.Sprint("link ", i, " to ", j), 30*time.Second, linked(boxes[i], boxes[j]))
@@ -61,8 +61,8 @@ func TestLink_ReconnectsAfterRestartOfAnyBox(t *testing.T) {
 	}
 }
 
-// All houses lose power at once, seconds after a box has joined: each has on its disk
-// where the others are.
+// TestLink_ReconnectsAfterPowerCutFollowingJoin simulates a power cut in all houses a few seconds
+// after a box has joined. Every box must already have saved the addresses of the others.
 func TestLink_ReconnectsAfterPowerCutFollowingJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{Latency: 20 * time.Millisecond})
@@ -79,7 +79,7 @@ func TestLink_ReconnectsAfterPowerCutFollowingJoin(t *testing.T) {
 		waitForLinkState(t, boxes[1], boxes[2], p2p.LinkDirect, 10*time.Second)
 		time.Sleep(3 * time.Second)
 		synctest.Wait()
-		for i, was := range dirs { // what is on the disks now; a stop would write more
+		for i, was := range dirs { // copy the disks now, because a clean stop would write more
 			dirs[i] = t.TempDir()
 			if err := os.CopyFS(dirs[i], os.DirFS(was)); err != nil {
 				t.Fatal(err)
@@ -146,7 +146,7 @@ func TestLink_DetectsAndRecoversFromUnpluggedCable(t *testing.T) {
 		ra.SetUnplugged(true)
 		d := b.WaitFor(t, "the loss noticed", 10*time.Second, func() bool { return b.LinkStateTo(a) == p2p.LinkDown })
 		t.Logf("noticed after %v", d)
-		time.Sleep(20 * time.Minute) // calls have their longest pause since long
+		time.Sleep(20 * time.Minute) // the redial backoff reaches its maximum long before this ends
 		ra.SetUnplugged(false)
 		d = b.WaitFor(t, "link", 30*time.Second, func() bool { return b.LinkStateTo(a) != p2p.LinkDown && a.LinkStateTo(relay) == p2p.LinkDirect })
 		t.Logf("linked %v after the cable was back", d)
@@ -170,7 +170,7 @@ func TestLink_KeepsSameConnectionWhileIdle(t *testing.T) {
 				since[x] = l.Since
 			}
 		}
-		time.Sleep(65 * time.Minute) // idle, over every mapping and reservation life
+		time.Sleep(65 * time.Minute) // idle for longer than any NAT mapping or relay reservation lasts
 		for _, x := range []*Box{relay, a, b} {
 			links := x.Links()
 			if last := links[len(links)-1]; last.State != p2p.LinkDirect || !last.Since.Equal(since[x]) {
@@ -180,7 +180,8 @@ func TestLink_KeepsSameConnectionWhileIdle(t *testing.T) {
 	})
 }
 
-// A new box knows of its membership before the others do.
+// TestLink_ConnectsWhenPeerLearnsMembershipLate checks that a link is established when a new box
+// learns of its membership before the other boxes do.
 func TestLink_ConnectsWhenPeerLearnsMembershipLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{Latency: 20 * time.Millisecond})
@@ -192,7 +193,7 @@ func TestLink_ConnectsWhenPeerLearnsMembershipLate(t *testing.T) {
 		if b.LinkStateTo(a) != p2p.LinkDown {
 			t.Fatal("linked with who does not know it")
 		}
-		a.SetMembers(members) // it cannot dial the home: the home has to come again
+		a.SetMembers(members) // host a cannot dial through the NAT, so host b has to redial
 		d := b.WaitFor(t, "a link", 20*time.Second, func() bool { return b.LinkStateTo(a) == p2p.LinkDirect && a.LinkStateTo(b) == p2p.LinkDirect })
 		t.Logf("linked after %v", d)
 		checkEcho(t, a, b)
@@ -211,8 +212,8 @@ func TestLink_WorksOnLANWithoutInternet(t *testing.T) {
 	})
 }
 
-// A narrow line carries what it can and delays the rest; beats still pass, so that
-// a busy connection is not taken for a dead one.
+// TestHeartbeat_SurvivesSaturatedUplink checks that heartbeats still get through a slow uplink that
+// is saturated, so that a busy connection is not mistaken for a dead one.
 func TestHeartbeat_SurvivesSaturatedUplink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{Latency: 20 * time.Millisecond})
@@ -252,7 +253,8 @@ func linkTo(a, b *Box) p2p.Link {
 	return p2p.Link{}
 }
 
-// Two homes without any public member left: each knows where the other was last.
+// TestLink_ReconnectsWithoutRelay checks that two homes reconnect after their last public member
+// has stopped, using each other's last known address.
 func TestLink_ReconnectsWithoutRelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{Latency: 20 * time.Millisecond})
@@ -266,7 +268,7 @@ func TestLink_ReconnectsWithoutRelay(t *testing.T) {
 		}
 		ra.SetUnplugged(true)
 		waitForLinkState(t, b, a, p2p.LinkDown, 10*time.Second)
-		time.Sleep(20 * time.Second) // shorter than a NAT forgets
+		time.Sleep(20 * time.Second) // shorter than the NAT idle timeout
 		ra.SetUnplugged(false)
 		d := waitForLinkState(t, a, b, p2p.LinkDirect, time.Minute)
 		t.Logf("direct after %v", d)

@@ -16,7 +16,8 @@ import (
 	"redhen/provision/roster"
 )
 
-// newRosterChain makes the chain of a circle of boxes with these seeds, the first of which founds it.
+// newRosterChain builds the roster chain of a circle whose boxes have the given key seeds. The
+// first box creates the circle.
 func newRosterChain(t testing.TB, seeds ...byte) (ident.CircleID, func() [][]byte) {
 	t.Helper()
 	key := func(n byte) ident.Key {
@@ -53,8 +54,8 @@ func newRosterChain(t testing.TB, seeds ...byte) (ident.CircleID, func() [][]byt
 	return s.Circle(), func() [][]byte { return raw }
 }
 
-// Rule: a rented relay carries the circles that its operator allowed, nobody else; one
-// box that knows it is enough for all of the circle; what moves is linked again.
+// TestRentedRelay_ServesOnlyAllowedCircles checks that a rented relay serves only the circles that
+// its operator has allowed, and that a relayed link recovers after an address change.
 func TestRentedRelay_ServesOnlyAllowedCircles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{Latency: 20 * time.Millisecond})
@@ -105,7 +106,8 @@ func TestRentedRelay_ServesOnlyAllowedCircles(t *testing.T) {
 	})
 }
 
-// Rule: a circle that has used up its day at a relay gets nothing more through it.
+// TestRentedRelay_EnforcesDailyQuota checks that a rented relay forwards nothing more for a circle
+// that has used up its daily quota.
 func TestRentedRelay_EnforcesDailyQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{Latency: 20 * time.Millisecond})
@@ -150,7 +152,8 @@ func TestRentedRelay_EnforcesDailyQuota(t *testing.T) {
 	})
 }
 
-// exchangeRecords gives two boxes that cannot meet each other's addresses, as a welcome does.
+// exchangeRecords gives two boxes that cannot reach each other one another's address records, as
+// the welcome message of pairing does.
 func exchangeRecords(t testing.TB, a, b *Box) {
 	t.Helper()
 	for _, pair := range [][2]*Box{{a, b}, {b, a}} {

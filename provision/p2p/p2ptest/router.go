@@ -6,49 +6,50 @@ import (
 	"time"
 )
 
-// NATType is how a router maps ports and whom it lets in (RFC 4787).
+// NATType is the port mapping and filtering behaviour of a router (RFC 4787).
 type NATType int
 
 const (
-	// FullCone keeps one public port per box and lets anybody in on it.
+	// FullCone uses one public port per local socket and accepts packets on it from any sender.
 	FullCone NATType = iota
-	// AddressRestricted lets those in whose address was written to.
+	// AddressRestricted accepts packets only from IP addresses that the socket has sent to.
 	AddressRestricted
-	// PortRestricted lets those in whose address and port were written to: most homes.
+	// PortRestricted accepts packets only from the address and port pairs that the socket has sent
+	// to. Most home routers behave like this.
 	PortRestricted
-	// Symmetric is PortRestricted with another public port for every destination.
+	// Symmetric is like [PortRestricted] but uses a different public port for each destination.
 	Symmetric
 )
 
-// String returns the usual name.
+// String returns the conventional name of the NAT type.
 func (n NATType) String() string {
 	return [...]string{"full cone", "restricted", "port-restricted", "symmetric"}[n]
 }
 
-// natMapping is one public port of a router, given to a box.
+// natMapping assigns a public port of a router to an internal address.
 type natMapping struct {
 	internalAddr netip.AddrPort
 	externalPort uint16
 	lastUsed     time.Time
-	lastSentTo   map[netip.AddrPort]time.Time // to whom, as coarse as the filter is
+	lastSentTo   map[netip.AddrPort]time.Time // last send time per destination, at the filter's granularity
 }
 
-// natMappingKey finds the mapping of outgoing packets.
+// natMappingKey identifies the NAT mapping for outgoing packets.
 type natMappingKey struct{ internalAddr, dst netip.AddrPort }
 
-// natIdleTimeout is how long a router remembers an idle mapping. RFC 4787 asks for
-// 2 minutes; homes have 30 s to 60 s.
+// natIdleTimeout is how long a router keeps an idle NAT mapping. RFC 4787 requires 2 minutes, but
+// home routers use 30 s to 60 s.
 const natIdleTimeout = 30 * time.Second
 
-// Router joins a home to the internet, or to the network of another router. All homes
-// use the addresses 192.168.1.2 and on.
+// Router connects a home network to the internet or to the network of another router. Every home
+// network assigns addresses starting at 192.168.1.2.
 type Router struct {
 	net      *Network
 	natType  NATType
-	upstream *Router // nil: the internet
+	upstream *Router // nil if connected directly to the internet
 
-	// Guarded by net.mu.
-	portForwards  map[uint16]*Machine // ports passed through to boxes
+	// These fields are guarded by net.mu.
+	portForwards  map[uint16]*Machine // ports that are forwarded to machines
 	hairpin       bool
 	portMapPolicy PortMapPolicy
 
@@ -64,13 +65,13 @@ type Router struct {
 	assignedAddrCount            byte
 }
 
-// AddRouter adds a home with a NAT of the given type.
+// AddRouter adds a home network behind a NAT of the given type.
 func (n *Network) AddRouter(natType NATType) *Router {
 	return newRouter(n, nil, natType)
 }
 
-// AddInnerRouter adds a router with a home of its own behind this one, as a provider's NAT
-// does: the inner one gets an address of the shared space 100.64/10.
+// AddInnerRouter adds a router with its own home network behind r, which then acts as a
+// carrier-grade NAT. The inner router gets an address in the shared address space 100.64/10.
 func (r *Router) AddInnerRouter(natType NATType) *Router { return newRouter(r.net, r, natType) }
 
 func newRouter(n *Network, upstream *Router, nat NATType) *Router {
@@ -82,7 +83,8 @@ func newRouter(n *Network, upstream *Router, nat NATType) *Router {
 	return r
 }
 
-// pathToInternet is the routers from this one to the internet, none for nil.
+// pathToInternet returns the routers between r and the internet, starting with r. It returns nil if
+// r is nil.
 func (r *Router) pathToInternet() (list []*Router) {
 	for ; r != nil; r = r.upstream {
 		list = append(list, r)
@@ -90,22 +92,24 @@ func (r *Router) pathToInternet() (list []*Router) {
 	return list
 }
 
-// SetHairpin says whether boxes of the home reach each other by the home's public address.
+// SetHairpin sets whether machines in the home network can reach each other through the router's
+// public address.
 func (r *Router) SetHairpin(on bool) {
 	r.net.mu.Lock()
 	r.hairpin = on
 	r.net.mu.Unlock()
 }
 
-// SetUDPBlocked lets only TCP pass, as some offices and hotels do.
+// SetUDPBlocked sets whether the router drops UDP and passes only TCP, as some offices and hotels
+// do.
 func (r *Router) SetUDPBlocked(on bool) {
 	r.mu.Lock()
 	r.udpBlocked = on
 	r.mu.Unlock()
 }
 
-// ForwardPort passes the port through to the box on the spot, for UDP and TCP, and
-// returns where that is on the outside of the router now.
+// ForwardPort forwards [ListenPort] to the machine for both UDP and TCP, and returns the current
+// external address of that port.
 func (r *Router) ForwardPort(s *Machine) netip.AddrPort {
 	r.net.mu.Lock()
 	defer r.net.mu.Unlock()
@@ -113,14 +117,14 @@ func (r *Router) ForwardPort(s *Machine) netip.AddrPort {
 	return netip.AddrPortFrom(r.wanAddr, ListenPort)
 }
 
-// WANAddr returns the address of the router on its outside.
+// WANAddr returns the external address of the router.
 func (r *Router) WANAddr() netip.Addr {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.wanAddr
 }
 
-// AddMachine returns a new place inside the home.
+// AddMachine adds a machine to the router's home network.
 func (r *Router) AddMachine() *Machine {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -128,8 +132,8 @@ func (r *Router) AddMachine() *Machine {
 	return &Machine{net: r.net, router: r, addr: netip.AddrFrom4([4]byte{192, 168, 1, 1 + r.assignedAddrCount})}
 }
 
-// ChangeWANAddr gives the home a new public address and forgets all mappings, as a nightly
-// reconnect does.
+// ChangeWANAddr gives the router a new external address and discards all NAT mappings, as a nightly
+// reconnect does. It returns the new address.
 func (r *Router) ChangeWANAddr() netip.Addr {
 	r.net.mu.Lock()
 	defer r.net.mu.Unlock()
@@ -152,22 +156,22 @@ func (r *Router) ChangeWANAddr() netip.Addr {
 	return r.wanAddr
 }
 
-// SetUnplugged pulls the cable to the internet, or puts it back.
+// SetUnplugged unplugs or reconnects the router's cable to the internet.
 func (r *Router) SetUnplugged(unplugged bool) {
 	r.mu.Lock()
 	r.unplugged = unplugged
 	r.mu.Unlock()
 }
 
-// LimitBandwidth bounds the home's line: bits per second up and down (0 = no bound), and the
-// bytes that queue before it.
+// LimitBandwidth limits the router's upload and download rates, in bits per second. Zero means no
+// limit. queue is the size in bytes of the queue in each direction.
 func (r *Router) LimitBandwidth(up, down float64, queue int) {
 	r.mu.Lock()
 	r.uploadShaper, r.downloadShaper = newBandwidthShaper(up, queue), newBandwidthShaper(down, queue)
 	r.mu.Unlock()
 }
 
-// mappingScope is the part of a destination by which mappings differ.
+// mappingScope returns the part of a destination that selects the NAT mapping.
 func (r *Router) mappingScope(dst netip.AddrPort) netip.AddrPort {
 	if r.natType == Symmetric {
 		return dst
@@ -175,7 +179,7 @@ func (r *Router) mappingScope(dst netip.AddrPort) netip.AddrPort {
 	return netip.AddrPort{}
 }
 
-// filterKey is the part of a remote address that the filter looks at.
+// filterKey returns the part of a remote address that the NAT filter checks.
 func (r *Router) filterKey(a netip.AddrPort) netip.AddrPort {
 	switch r.natType {
 	case FullCone:
@@ -186,8 +190,8 @@ func (r *Router) filterKey(a netip.AddrPort) netip.AddrPort {
 	return a
 }
 
-// routeOutbound sends a packet of a box in the home to the internet, or back into the
-// home when it is for the home's own public address and the router does hairpin.
+// routeOutbound sends a packet from the home network towards the internet. A packet for the
+// router's own public address goes back into the home network if hairpinning is enabled.
 func (r *Router) routeOutbound(p udpPacket) {
 	r.net.mu.Lock()
 	hairpin, forwarded := r.hairpin, r.portForwards[p.src.Port()]
@@ -215,8 +219,8 @@ func (r *Router) routeOutbound(p udpPacket) {
 	}
 }
 
-// findOrCreateMapping finds or makes the public port for a packet: a forwarded one keeps its own.
-// Callers hold r.mu.
+// findOrCreateMapping finds or creates the NAT mapping for an outgoing packet. A forwarded port
+// keeps its number. The caller must hold r.mu.
 func (r *Router) findOrCreateMapping(p udpPacket, now time.Time, forwarded *Machine) *natMapping {
 	if forwarded != nil && forwarded.Addr() == p.src {
 		return &natMapping{internalAddr: p.src, externalPort: p.src.Port(), lastSentTo: map[netip.AddrPort]time.Time{}}
@@ -239,7 +243,7 @@ func (r *Router) findFreePort() uint16 {
 	}
 }
 
-// routeInbound lets a packet from the internet in, if the NAT does or the port is forwarded.
+// routeInbound delivers a packet from the internet if its port is forwarded or the NAT accepts it.
 func (r *Router) routeInbound(p udpPacket) {
 	r.net.mu.Lock()
 	forwarded := r.portForwards[p.dst.Port()]
@@ -266,7 +270,8 @@ func (r *Router) routeInbound(p udpPacket) {
 	}
 }
 
-// translateInbound finds whom the NAT gives a packet to. Callers hold r.mu.
+// translateInbound returns the internal address to which the NAT delivers a packet, or false if the
+// NAT drops it. The caller must hold r.mu.
 func (r *Router) translateInbound(p udpPacket) (inside netip.AddrPort, ok bool) {
 	now := time.Now()
 	m := r.mappingsByPort[p.dst.Port()]
@@ -279,7 +284,7 @@ func (r *Router) translateInbound(p udpPacket) (inside netip.AddrPort, ok bool) 
 	return m.internalAddr, true
 }
 
-// bandwidthShaper is a line with a first-in first-out queue.
+// bandwidthShaper models a link with limited bandwidth and a FIFO queue.
 type bandwidthShaper struct {
 	bitsPerSecond float64 // bits per second
 	maxQueueBytes int     // bytes
@@ -293,8 +298,8 @@ func newBandwidthShaper(rate float64, queue int) *bandwidthShaper {
 	return &bandwidthShaper{bitsPerSecond: rate, maxQueueBytes: queue}
 }
 
-// enqueue returns when a packet has passed, false when the queue is full. Callers
-// hold the router's lock.
+// enqueue queues a packet and returns the time until it has been transmitted. It returns false if
+// the queue is full. The caller must hold the router's lock.
 func (p *bandwidthShaper) enqueue(size int) (time.Duration, bool) {
 	if p == nil {
 		return 0, true
@@ -310,7 +315,7 @@ func (p *bandwidthShaper) enqueue(size int) (time.Duration, bool) {
 	return p.busyUntil.Sub(now), true
 }
 
-// ClearPortForwards ends what Forward began.
+// ClearPortForwards removes all port forwards.
 func (r *Router) ClearPortForwards() {
 	r.net.mu.Lock()
 	clear(r.portForwards)

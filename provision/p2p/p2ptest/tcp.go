@@ -16,9 +16,9 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 )
 
-// simTCPTransport is libp2p's TCP transport with the simulated internet below: libp2p's own
-// upgrade to TLS and yamux runs over it. There is no simultaneous open, so that
-// nobody passes a NAT from outside but by a forwarded port.
+// simTCPTransport is a libp2p TCP transport on top of the simulated internet. libp2p's own upgrade
+// to encryption and yamux runs over it. TCP simultaneous open is not simulated, so an inbound
+// connection can pass a NAT only through a forwarded port.
 type simTCPTransport struct {
 	machine         *Machine
 	upgrader        transport.Upgrader
@@ -31,7 +31,7 @@ func (s *Machine) newTCPTransport(u transport.Upgrader, r network.ResourceManage
 	return &simTCPTransport{s, u, r}, nil
 }
 
-// Dial connects and agrees on encryption.
+// Dial connects to the peer and negotiates encryption.
 func (t *simTCPTransport) Dial(ctx context.Context, to ma.Multiaddr, p peer.ID) (transport.CapableConn, error) {
 	scope, err := t.resourceManager.OpenConnection(network.DirOutbound, true, to)
 	if err != nil {
@@ -69,13 +69,13 @@ func (t *simTCPTransport) dial(ctx context.Context, to ma.Multiaddr, p peer.ID, 
 	return t.upgrader.Upgrade(ctx, t, wrapped, network.DirOutbound, p, scope)
 }
 
-// CanDial reports whether it is an address of TCP.
+// CanDial reports whether a is a TCP address.
 func (t *simTCPTransport) CanDial(a ma.Multiaddr) bool {
 	n, _, err := manet.DialArgs(a)
 	return err == nil && strings.HasPrefix(n, "tcp")
 }
 
-// Listen waits for connections on the spot.
+// Listen listens for connections on the machine.
 func (t *simTCPTransport) Listen(a ma.Multiaddr) (transport.Listener, error) {
 	addr, err := manet.ToNetAddr(a)
 	if err != nil {
@@ -92,13 +92,13 @@ func (t *simTCPTransport) Listen(a ma.Multiaddr) (transport.Listener, error) {
 	return t.upgrader.UpgradeGatedMaListener(t, t.upgrader.GateMaListener(wrapped)), nil
 }
 
-// Protocols returns TCP.
+// Protocols returns the multiaddr protocol code of TCP.
 func (t *simTCPTransport) Protocols() []int { return []int{ma.P_TCP} }
 
-// Proxy is false.
+// Proxy returns false, because the transport is not a proxy.
 func (t *simTCPTransport) Proxy() bool { return false }
 
-// tcpListener is a listening socket of a box.
+// tcpListener is a simulated listening TCP socket on a machine.
 type tcpListener struct {
 	machine   *Machine
 	local     netip.AddrPort
@@ -126,13 +126,14 @@ func (s *Machine) listenTCP(addr netip.AddrPort) (*tcpListener, error) {
 	return l, nil
 }
 
-// tcpListenerKey finds a listener: by the router of its home (nil: the internet) and its address there.
+// tcpListenerKey identifies a listener by the router of its home network and its address in that
+// network. The router is nil for a listener with a public address.
 type tcpListenerKey struct {
 	router *Router
 	addr   netip.AddrPort
 }
 
-// Accept waits for a connection.
+// Accept waits for the next connection.
 func (l *tcpListener) Accept() (net.Conn, error) {
 	select {
 	case c := <-l.backlog:
@@ -142,17 +143,17 @@ func (l *tcpListener) Accept() (net.Conn, error) {
 	}
 }
 
-// Close ends listening.
+// Close stops listening.
 func (l *tcpListener) Close() error {
 	l.closeOnce()
 	return nil
 }
 
-// Addr returns where it listens.
+// Addr returns the address of the listener.
 func (l *tcpListener) Addr() net.Addr { return net.TCPAddrFromAddrPort(l.local) }
 
-// dialTCP connects to whoever listens at dst, as far as routers let it through. What
-// nobody answers waits for ctx.
+// dialTCP connects to the listener at dst if the routers allow it. If nothing answers, it blocks
+// until ctx is done.
 func (s *Machine) dialTCP(ctx context.Context, dst netip.AddrPort) (net.Conn, error) {
 	l, seenAs, p := s.resolveTCPRoute(dst)
 	if l == nil && p != nil {
@@ -187,8 +188,9 @@ func (s *Machine) dialTCP(ctx context.Context, dst netip.AddrPort) (net.Conn, er
 	return client, nil
 }
 
-// resolveTCPRoute finds the listener, how it sees the caller, and the way between them. A
-// way without a listener refuses; no way at all is silence.
+// resolveTCPRoute returns the listener at dst, the dialler's address as the listener sees it, and
+// the path between them. A path without a listener means that the connection is refused. A nil path
+// means that nothing answers.
 func (s *Machine) resolveTCPRoute(dst netip.AddrPort) (*tcpListener, netip.AddrPort, *tcpPath) {
 	n := s.net
 	n.mu.Lock()
@@ -226,7 +228,7 @@ func (s *Machine) resolveTCPRoute(dst netip.AddrPort) (*tcpListener, netip.AddrP
 	return l, seenAs, p
 }
 
-// sleepCtx sleeps; it reports false when ctx ended first.
+// sleepCtx waits for d. It returns false if ctx is done first.
 func sleepCtx(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()

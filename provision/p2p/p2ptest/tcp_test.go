@@ -10,8 +10,9 @@ import (
 	"redhen/provision/p2p"
 )
 
-// Rule: a box that once got out by TCP alone does not stay so: as soon as UDP passes it
-// learns its address, and relayed links become direct.
+// TestLink_UpgradesFromTCPWhenUDPIsUnblocked checks that a box that could connect only over TCP
+// does not stay on TCP. Once UDP works, the box learns its public address and its relayed links
+// become direct.
 func TestLink_UpgradesFromTCPWhenUDPIsUnblocked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{Latency: 20 * time.Millisecond})

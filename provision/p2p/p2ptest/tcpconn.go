@@ -11,16 +11,16 @@ import (
 )
 
 const (
-	tcpWindowSize      = 512 << 10 // bytes under way in one direction
+	tcpWindowSize      = 512 << 10 // maximum bytes in flight in one direction
 	retransmitDelay    = 200 * time.Millisecond
 	maxRetransmitDelay = 5 * time.Second
 )
 
-// tcpPath is the way between two boxes that a TCP connection takes. It ends for good
-// when a router on it gets another address.
+// tcpPath is the route that a TCP connection takes between two boxes. It breaks permanently when a
+// router on it changes its address.
 type tcpPath struct {
 	net                             *Network
-	sameLAN                         bool // within one home
+	sameLAN                         bool // both ends are in the same home network
 	from, to                        *Machine
 	outboundRouters, inboundRouters []*Router
 	wanAddrs                        []netip.Addr
@@ -28,7 +28,8 @@ type tcpPath struct {
 
 func (p *tcpPath) routers() []*Router { return slices.Concat(p.outboundRouters, p.inboundRouters) }
 
-// recordWANAddrs remembers the addresses of the routers. Callers hold the net's lock.
+// recordWANAddrs records the current WAN addresses of the routers on the path. The caller must hold
+// Network.mu.
 func (p *tcpPath) recordWANAddrs() {
 	for _, r := range p.routers() {
 		p.wanAddrs = append(p.wanAddrs, r.wanAddr)
@@ -42,7 +43,7 @@ func (p *tcpPath) latency() time.Duration {
 	return p.net.cfg.Latency
 }
 
-// isUp reports whether bytes pass now.
+// isUp reports whether the path currently carries data.
 func (p *tcpPath) isUp() bool {
 	if p.from.unplugged.Load() || p.to.unplugged.Load() {
 		return false
@@ -63,18 +64,18 @@ func (p *tcpPath) isUp() bool {
 	return true
 }
 
-// tcpFlow is one direction of a connection: bytes arrive in order, however often they
-// are sent again.
+// tcpFlow is one direction of a TCP connection. Bytes arrive in order, however often they are
+// retransmitted.
 type tcpFlow struct {
 	path    *tcpPath
-	reverse bool // from the box that was called
+	reverse bool // from the listener to the dialler
 
-	mu            sync.Mutex   // guards all below
-	sendQueue     [][]byte     // not yet passed on
-	inFlight      []tcpSegment // under way, in the order of arrival
-	bufferedBytes int          // of both
-	writeClosed   bool         // the sender has closed
-	readClosed    bool         // the receiver has closed
+	mu            sync.Mutex   // guards the fields below
+	sendQueue     [][]byte     // written but not yet transmitted
+	inFlight      []tcpSegment // transmitted, in order of arrival
+	bufferedBytes int          // bufferedBytes in sendQueue and inFlight
+	writeClosed   bool         // the sender has closed its end
+	readClosed    bool         // the receiver has closed its end
 	transmitting  bool
 	changed       chan struct{} // closed at the next change
 }
@@ -88,13 +89,13 @@ func newTCPFlow(p *tcpPath, reverse bool) *tcpFlow {
 	return &tcpFlow{path: p, reverse: reverse, changed: make(chan struct{})}
 }
 
-// notifyChanged wakes all who wait. Callers hold f.mu.
+// notifyChanged wakes all waiting goroutines. The caller must hold f.mu.
 func (f *tcpFlow) notifyChanged() {
 	close(f.changed)
 	f.changed = make(chan struct{})
 }
 
-// write takes b as a whole once there is room.
+// write waits for space in the window and then queues all of b.
 func (f *tcpFlow) write(b []byte, timeout <-chan time.Time) (int, error) {
 	for {
 		f.mu.Lock()
@@ -108,7 +109,7 @@ func (f *tcpFlow) write(b []byte, timeout <-chan time.Time) (int, error) {
 			f.bufferedBytes += len(b)
 			if !f.transmitting {
 				f.transmitting = true
-				go f.transmitQueued() // ends when all is passed on, or nobody wants it
+				go f.transmitQueued() // exits when the queue is empty or the receiver has closed
 			}
 			f.mu.Unlock()
 			return len(b), nil
@@ -122,7 +123,8 @@ func (f *tcpFlow) write(b []byte, timeout <-chan time.Time) (int, error) {
 	}
 }
 
-// transmitQueued passes on what was sent, in order.
+// transmitQueued transmits the queued data in order. While the path is down, it retries with
+// exponential backoff.
 func (f *tcpFlow) transmitQueued() {
 	for {
 		f.mu.Lock()
@@ -149,7 +151,7 @@ func (f *tcpFlow) transmitQueued() {
 	}
 }
 
-// sleepUnlessClosed waits; it reports false when the receiver closed.
+// sleepUnlessClosed waits for d. It returns false if the receiver closes first.
 func (f *tcpFlow) sleepUnlessClosed(d time.Duration, changed <-chan struct{}) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -169,7 +171,7 @@ func (f *tcpFlow) sleepUnlessClosed(d time.Duration, changed <-chan struct{}) bo
 	}
 }
 
-// transitDelay is how long some bytes take, with what is lost sent again.
+// transitDelay returns how long size bytes take to arrive, including retransmissions after loss.
 func (p *tcpPath) transitDelay(size int, reverse bool) time.Duration {
 	if p.sameLAN {
 		return 0
@@ -187,7 +189,7 @@ func (p *tcpPath) transitDelay(size int, reverse bool) time.Duration {
 		queued, ok := shaper.enqueue(size)
 		r.mu.Unlock()
 		if !ok {
-			queued = retransmitDelay // the queue is full: what was lost is sent again
+			queued = retransmitDelay // the queue is full, so the data is dropped and retransmitted
 		}
 		d += queued
 	}
@@ -200,7 +202,7 @@ func (p *tcpPath) transitDelay(size int, reverse bool) time.Duration {
 	return d
 }
 
-// read gives out what has arrived.
+// read waits until data has arrived and copies it into b.
 func (f *tcpFlow) read(b []byte, timeout <-chan time.Time) (int, error) {
 	for {
 		f.mu.Lock()
@@ -251,7 +253,7 @@ func (f *tcpFlow) markClosed(receiver bool) {
 	f.notifyChanged()
 }
 
-// tcpConn is one end of a connection.
+// tcpConn is one end of a simulated TCP connection.
 type tcpConn struct {
 	local, remote netip.AddrPort
 	in, out       *tcpFlow
@@ -263,14 +265,14 @@ type tcpConn struct {
 
 var _ net.Conn = (*tcpConn)(nil)
 
-// Read reads what has arrived.
+// Read reads data that has arrived.
 func (c *tcpConn) Read(b []byte) (int, error) {
 	timeout, stop := c.deadlineTimer(&c.readDeadline)
 	defer stop()
 	return c.in.read(b, timeout)
 }
 
-// Write sends.
+// Write queues b for sending.
 func (c *tcpConn) Write(b []byte) (int, error) {
 	timeout, stop := c.deadlineTimer(&c.writeDeadline)
 	defer stop()
@@ -287,26 +289,26 @@ func (c *tcpConn) deadlineTimer(deadline *time.Time) (<-chan time.Time, func() b
 	return t.C, t.Stop
 }
 
-// Close ends both directions; the other end reads what is under way first.
+// Close closes both directions. The other end can still read the data that is in flight.
 func (c *tcpConn) Close() error {
 	c.out.markClosed(false)
 	c.in.markClosed(true)
 	return nil
 }
 
-// LocalAddr returns the address on the spot.
+// LocalAddr returns the address of this end.
 func (c *tcpConn) LocalAddr() net.Addr { return net.TCPAddrFromAddrPort(c.local) }
 
-// RemoteAddr returns the address of the other end, as seen from here.
+// RemoteAddr returns the address of the other end as seen from this end.
 func (c *tcpConn) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(c.remote) }
 
-// SetDeadline bounds the reads and writes that follow.
+// SetDeadline sets the deadline for subsequent reads and writes.
 func (c *tcpConn) SetDeadline(t time.Time) error {
 	c.SetReadDeadline(t)
 	return c.SetWriteDeadline(t)
 }
 
-// SetReadDeadline bounds the reads that follow.
+// SetReadDeadline sets the deadline for subsequent reads.
 func (c *tcpConn) SetReadDeadline(t time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -314,7 +316,7 @@ func (c *tcpConn) SetReadDeadline(t time.Time) error {
 	return nil
 }
 
-// SetWriteDeadline bounds the writes that follow.
+// SetWriteDeadline sets the deadline for subsequent writes.
 func (c *tcpConn) SetWriteDeadline(t time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

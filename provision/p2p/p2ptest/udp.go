@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// udpSocket is a UDP socket of a box.
+// udpSocket is a simulated UDP socket on a machine.
 type udpSocket struct {
 	machine      *Machine
 	local        netip.AddrPort
@@ -25,7 +25,7 @@ type udpSocket struct {
 
 var _ net.PacketConn = (*udpSocket)(nil)
 
-// listenUDP opens a socket on the spot; port 0 means any.
+// listenUDP opens a UDP socket on the machine. Port 0 selects a free port.
 func (s *Machine) listenUDP(port uint16) (*udpSocket, error) {
 	var sockets map[netip.AddrPort]*udpSocket
 	var mu *sync.Mutex
@@ -64,11 +64,11 @@ func (k *udpSocket) receive(p udpPacket) {
 	}
 	select {
 	case k.receiveQueue <- p:
-	default: // a full buffer loses packets
+	default: // the receive buffer is full, so drop the packet
 	}
 }
 
-// WriteTo sends one datagram: within the home, to the router, or to the internet.
+// WriteTo sends a datagram within the home network, to the router, or directly to the internet.
 func (k *udpSocket) WriteTo(b []byte, to net.Addr) (int, error) {
 	select {
 	case <-k.done:
@@ -98,7 +98,7 @@ func (k *udpSocket) WriteTo(b []byte, to net.Addr) (int, error) {
 	return len(b), nil
 }
 
-// ReadFrom waits for one datagram.
+// ReadFrom waits for the next datagram.
 func (k *udpSocket) ReadFrom(b []byte) (int, net.Addr, error) {
 	for {
 		k.mu.Lock()
@@ -122,7 +122,7 @@ func (k *udpSocket) ReadFrom(b []byte) (int, net.Addr, error) {
 	}
 }
 
-// SetReadDeadline bounds ReadFrom.
+// SetReadDeadline sets the deadline for ReadFrom.
 func (k *udpSocket) SetReadDeadline(t time.Time) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -132,22 +132,22 @@ func (k *udpSocket) SetReadDeadline(t time.Time) error {
 	return nil
 }
 
-// SetDeadline bounds ReadFrom; WriteTo never waits.
+// SetDeadline sets the deadline for ReadFrom. WriteTo never blocks.
 func (k *udpSocket) SetDeadline(t time.Time) error { return k.SetReadDeadline(t) }
 
-// SetWriteDeadline does nothing: WriteTo never waits.
+// SetWriteDeadline does nothing, because WriteTo never blocks.
 func (k *udpSocket) SetWriteDeadline(time.Time) error { return nil }
 
-// SetReadBuffer keeps quic-go from complaining.
+// SetReadBuffer does nothing. It exists so that quic-go does not log a warning.
 func (k *udpSocket) SetReadBuffer(int) error { return nil }
 
-// SetWriteBuffer keeps quic-go from complaining.
+// SetWriteBuffer does nothing. It exists so that quic-go does not log a warning.
 func (k *udpSocket) SetWriteBuffer(int) error { return nil }
 
-// LocalAddr returns the address on the spot.
+// LocalAddr returns the address of the socket on its machine.
 func (k *udpSocket) LocalAddr() net.Addr { return net.UDPAddrFromAddrPort(k.local) }
 
-// Close ends the socket.
+// Close closes the socket.
 func (k *udpSocket) Close() error {
 	k.closeOnce()
 	return nil

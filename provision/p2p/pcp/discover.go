@@ -9,14 +9,15 @@ import (
 	"github.com/libp2p/go-netroute"
 )
 
-// Route is how this machine reaches the internet. The zero Way is none.
+// Route describes how this machine reaches the internet. The zero value means that there is no
+// route.
 type Route struct {
-	Gateway   netip.Addr // with its zone if it is link-local, as those of IPv6 are
-	LocalAddr netip.Addr // of this machine
+	Gateway   netip.Addr // includes the zone if link-local, as for IPv6 routers
+	LocalAddr netip.Addr // the source address on this machine
 }
 
-// RouteTo asks the kernel for the way to an address; nothing is sent. The error is ErrNoResponse
-// when no router is on it.
+// RouteTo asks the kernel for the route to an address, without sending any packets. It returns
+// [ErrNoResponse] if the route has no gateway.
 func RouteTo(dst netip.Addr) (Route, error) {
 	routes, err := netroute.New()
 	if err != nil {
@@ -32,21 +33,22 @@ func RouteTo(dst netip.Addr) (Route, error) {
 		return Route{}, ErrNoResponse
 	}
 	if router = router.Unmap(); router.IsLinkLocalUnicast() {
-		// By number: Go remembers that of a name, and an adapter that is plugged in again has another.
+		// Use the interface index as the zone. Go caches the index that belongs to a name, and an
+		// adapter gets a new index when it is plugged in again.
 		router = router.WithZone(strconv.Itoa(iface.Index))
 	}
 	return Route{router, local.Unmap()}, nil
 }
 
-// Discover looks for the router that leads to an address of the internet, any will do, and
-// returns a client of it if it answers.
+// Discover finds the router on the route to towards, which may be any internet address. It returns
+// a client if that router answers PCP requests.
 func Discover(ctx context.Context, towards netip.Addr) (*Client, error) {
 	w, err := RouteTo(towards)
 	if err != nil {
 		return nil, err
 	}
 	c := New(netip.AddrPortFrom(w.Gateway, ServerPort), w.LocalAddr)
-	if err := c.deleteMapping(ctx, internalPort{ProtocolUDP, 9}); err != nil { // a mapping that is not there
+	if err := c.deleteMapping(ctx, internalPort{ProtocolUDP, 9}); err != nil { // probe by deleting a mapping that does not exist
 		c.Close()
 		return nil, err
 	}

@@ -14,8 +14,9 @@ import (
 	"redhen/provision/testtier"
 )
 
-// enterNetworkNamespace moves the test's goroutine into a network namespace of its own, which ends with it:
-// its thread is never unlocked. Sockets that it opens and programs that it starts are in there.
+// enterNetworkNamespace moves the test's goroutine into a new network namespace. The thread is
+// never unlocked, so the namespace ends with the goroutine. Sockets that the goroutine opens and
+// programs that it starts are in that namespace.
 func enterNetworkNamespace(t *testing.T) {
 	t.Helper()
 	testtier.RequireTool(t, "ip")
@@ -25,7 +26,7 @@ func enterNetworkNamespace(t *testing.T) {
 	}
 }
 
-// runIPCommands runs commands of ip(8), and returns what they say.
+// runIPCommands runs ip(8) commands and returns their output.
 func runIPCommands(t *testing.T, commands ...string) string {
 	t.Helper()
 	cmd := exec.Command("ip", "-batch", "-")
@@ -37,8 +38,9 @@ func runIPCommands(t *testing.T, commands ...string) string {
 	return string(out)
 }
 
-// Rule: the router is found by the routes and asked on behalf of the address that leads out,
-// also where it is known by a link-local address alone, as every router of IPv6 is.
+// TestDiscover_UsesRoutingTable checks that Discover finds the router in the routing table and
+// sends requests from the source address of that route. This must also work if the router has only
+// a link-local address, as every IPv6 router does.
 func TestDiscover_UsesRoutingTable(t *testing.T) {
 	for name, c := range map[string]struct{ router, zone, box, net, remote string }{
 		"IPv4":            {"192.0.2.1", "", "192.0.2.7", "/24", "198.51.100.1"},
@@ -52,7 +54,7 @@ func TestDiscover_UsesRoutingTable(t *testing.T) {
 			}
 			runIPCommands(t, "link set lo up", "link add lan index 11 type veth peer name eth0", "link set lan up", "link set eth0 up",
 				"addr add "+c.box+c.net+" dev eth0", "route add default via "+c.router+" dev eth0", "addr add "+c.router+c.net+" dev lan")
-			runIPCommands(t, "route add "+c.box+" dev lan") // the router's way back
+			runIPCommands(t, "route add "+c.box+" dev lan") // the router's return route
 			if _, err := Discover(t.Context(), remote); !errors.Is(err, ErrNoResponse) {
 				t.Fatalf("a router without PCP: %v", err)
 			}

@@ -8,25 +8,25 @@ import (
 	"time"
 )
 
-// Sizes and numbers of RFC 6887. All integers are big-endian.
+// These sizes and codes are defined in RFC 6887. All integers are big-endian.
 const (
 	pcpVersion     = 2
 	opcodeMap      = 1
 	responseBit    = 0x80
-	mapMessageSize = 60 // header of 24 bytes and the 36 of MAP
+	mapMessageSize = 60 // 24-byte header plus 36-byte MAP payload
 	maxMessageSize = 1100
 )
 
-// Protocols by their IANA numbers.
+// These are the IANA protocol numbers.
 const (
 	ProtocolTCP uint8 = 6
 	ProtocolUDP uint8 = 17
 )
 
-// ResultCode is the router's answer to a request (RFC 6887, 7.4); 0 is success.
+// ResultCode is the result code in a router's response (RFC 6887, 7.4). Zero means success.
 type ResultCode uint8
 
-// String returns the name of the RFC.
+// String returns the name that the RFC gives the result code.
 func (r ResultCode) String() string {
 	names := [...]string{
 		"success", "unsupported version", "not authorized", "malformed request", "unsupported opcode", "unsupported option",
@@ -39,22 +39,22 @@ func (r ResultCode) String() string {
 	return fmt.Sprintf("result %d", uint8(r))
 }
 
-// Error makes a result an error.
+// Error implements the error interface.
 func (r ResultCode) Error() string { return "router refuses: " + r.String() }
 
-// mapMessage is a MAP request, or the answer to one.
+// mapMessage is a MAP request or response.
 type mapMessage struct {
-	lifetime     time.Duration // whole seconds; 0 ends the mapping
-	clientAddr   netip.Addr    // of a request
-	result       ResultCode    // of an answer
-	epoch        uint32        // of an answer: seconds since the router lost its mappings
+	lifetime     time.Duration // in whole seconds; 0 deletes the mapping
+	clientAddr   netip.Addr    // requests only
+	result       ResultCode    // responses only
+	epoch        uint32        // responses only: seconds since the router lost its mappings
 	nonce        [12]byte
 	protocol     uint8
 	internalPort uint16
-	externalAddr netip.AddrPort // suggested, or assigned
+	externalAddr netip.AddrPort // suggested in a request, assigned in a response
 }
 
-// encodeRequest encodes a MAP request (RFC 6887, 7.1 and 11.1).
+// encodeRequest encodes m as a MAP request (RFC 6887, 7.1 and 11.1).
 func (m mapMessage) encodeRequest() []byte {
 	b := make([]byte, mapMessageSize)
 	b[0], b[1] = pcpVersion, opcodeMap
@@ -65,7 +65,7 @@ func (m mapMessage) encodeRequest() []byte {
 	return b
 }
 
-// encodeResponse encodes what a router says to it (RFC 6887, 7.2 and 11.1).
+// encodeResponse encodes m as a MAP response (RFC 6887, 7.2 and 11.1).
 func (m mapMessage) encodeResponse() []byte {
 	b := make([]byte, mapMessageSize)
 	b[0], b[1], b[3] = pcpVersion, opcodeMap|responseBit, byte(m.result)
@@ -75,6 +75,7 @@ func (m mapMessage) encodeResponse() []byte {
 	return b
 }
 
+// encodePayload writes the MAP payload, which has the same layout in requests and responses.
 func (m mapMessage) encodePayload(b []byte) {
 	copy(b[24:36], m.nonce[:])
 	b[36] = m.protocol
@@ -86,10 +87,10 @@ func (m mapMessage) encodePayload(b []byte) {
 
 var errInvalidResponse = errors.New("no answer of PCP")
 
-// decodeResponse decodes an answer to a MAP request. Options behind it are not read.
+// decodeResponse decodes a MAP response. It ignores any options that follow the payload.
 func decodeResponse(b []byte) (m mapMessage, err error) {
 	if len(b) < 24 || len(b) > maxMessageSize || len(b)%4 != 0 || b[0] != pcpVersion || b[1] != opcodeMap|responseBit {
-		// A router that knows only NAT-PMP answers with version 0 and "unsupported version".
+		// A router that supports only NAT-PMP replies with version 0 and "unsupported version".
 		return m, errInvalidResponse
 	}
 	m.result = ResultCode(b[3])

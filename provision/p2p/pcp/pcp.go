@@ -1,6 +1,6 @@
-// Package pcp asks a router to pass a port through by the Port Control Protocol
-// (RFC 6887): for IPv4 a port of the router's own address, for IPv6 a hole in its
-// firewall.
+// Package pcp implements a client for the Port Control Protocol (RFC 6887). For IPv4 it asks the
+// router to forward a port of its external address. For IPv6 it asks the router to open a pinhole
+// in its firewall.
 package pcp
 
 import (
@@ -15,43 +15,43 @@ import (
 	"time"
 )
 
-// ServerPort is where routers listen.
+// ServerPort is the UDP port on which routers listen for PCP requests.
 const ServerPort = 5351
 
 const (
-	requestedLifetime      = 2 * time.Hour          // asked for
-	minLifetime            = 2 * time.Minute        // less is not believed: we would ask all the time
+	requestedLifetime      = 2 * time.Hour
+	minLifetime            = 2 * time.Minute        // shorter lifetimes are rounded up, to avoid constant renewals
 	maxLifetime            = 24 * time.Hour         // RFC 6887, 15
-	failureRetryDelay      = 5 * time.Minute        // until a router that refused is asked again
-	initialResponseTimeout = 250 * time.Millisecond // for an answer; twice as long at every try
+	failureRetryDelay      = 5 * time.Minute        // after the router refused or did not answer
+	initialResponseTimeout = 250 * time.Millisecond // doubles with every attempt
 	maxAttempts            = 4
-	closeTimeout           = time.Second // for giving all ports back
+	closeTimeout           = time.Second // for deleting all mappings in Close
 )
 
-// ErrNoResponse says that the router does not answer.
+// ErrNoResponse indicates that the router does not answer PCP requests.
 var ErrNoResponse = errors.New("router does not speak PCP")
 
-// Client asks one router on behalf of one address of this machine.
+// Client requests port mappings from one router for one address of this machine.
 type Client struct {
 	gateway   netip.AddrPort
 	localAddr netip.Addr
-	nonce     [12]byte // proves that a later request is by who made the mapping
+	nonce     [12]byte // proves that later requests come from the mapping's creator
 
 	cancelRenewals context.CancelFunc
-	ctx            context.Context // of the renewals; ends with Close
+	ctx            context.Context // used for renewals; cancelled by Close
 	renewals       sync.WaitGroup
 
 	mu       sync.Mutex
-	mappings map[internalPort]netip.AddrPort // where a port is on the outside
+	mappings map[internalPort]netip.AddrPort // the external address of each mapped port
 }
 
-// internalPort is a port of this machine.
+// internalPort identifies a TCP or UDP port on this machine.
 type internalPort struct {
 	protocol uint8
 	port     uint16
 }
 
-// newInternalPort takes the protocol as "tcp" or "udp".
+// newInternalPort returns the internal port for protocol, which is "tcp" or "udp".
 func newInternalPort(protocol string, port int) internalPort {
 	if protocol == "tcp" {
 		return internalPort{ProtocolTCP, uint16(port)}
@@ -59,7 +59,7 @@ func newInternalPort(protocol string, port int) internalPort {
 	return internalPort{ProtocolUDP, uint16(port)}
 }
 
-// New makes a client of the router at gateway for this machine's address.
+// New creates a client that sends requests from the address local to the router at gateway.
 func New(gateway netip.AddrPort, local netip.Addr) *Client {
 	c := &Client{gateway: gateway, localAddr: local, mappings: map[internalPort]netip.AddrPort{}}
 	rand.Read(c.nonce[:]) // never fails
@@ -67,13 +67,13 @@ func New(gateway netip.AddrPort, local netip.Addr) *Client {
 	return c
 }
 
-// AddMapping asks for the port of the protocol, "tcp" or "udp", and keeps asking until
-// Close. It returns what the router says at first.
+// AddMapping requests a mapping for the port and keeps renewing it until [Client.Close]. protocol
+// is "tcp" or "udp". The returned error is the result of the first request.
 func (c *Client) AddMapping(ctx context.Context, protocol string, port int) error {
 	in := newInternalPort(protocol, port)
 	want := mapMessage{lifetime: requestedLifetime, protocol: in.protocol, internalPort: in.port, externalAddr: netip.AddrPortFrom(unspecifiedAddr(c.localAddr), in.port)}
 	renewDelay, err := c.renewMapping(ctx, want)
-	c.renewals.Go(func() { // ends with Close
+	c.renewals.Go(func() { // exits on Close
 		for {
 			t := time.NewTimer(renewDelay)
 			select {
@@ -88,7 +88,8 @@ func (c *Client) AddMapping(ctx context.Context, protocol string, port int) erro
 	return err
 }
 
-// unspecifiedAddr is the address by which a client leaves the choice to the router.
+// unspecifiedAddr returns the unspecified address of the same family as like. In a request, it lets
+// the router choose the external address.
 func unspecifiedAddr(like netip.Addr) netip.Addr {
 	if like.Is4() {
 		return netip.IPv4Unspecified()
@@ -96,7 +97,7 @@ func unspecifiedAddr(like netip.Addr) netip.Addr {
 	return netip.IPv6Unspecified()
 }
 
-// renewMapping asks once and returns when to ask again.
+// renewMapping requests the mapping once and returns the delay until the next request.
 func (c *Client) renewMapping(ctx context.Context, want mapMessage) (time.Duration, error) {
 	in := internalPort{want.protocol, want.internalPort}
 	got, err := c.roundTrip(ctx, want)
@@ -110,7 +111,8 @@ func (c *Client) renewMapping(ctx context.Context, want mapMessage) (time.Durati
 	return min(max(got.lifetime, minLifetime), maxLifetime) / 2, nil
 }
 
-// GetMapping returns where the port is on the outside; false while the router refuses.
+// GetMapping returns the external address of the port. It returns false while the router has not
+// granted the mapping.
 func (c *Client) GetMapping(protocol string, port int) (netip.AddrPort, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -118,9 +120,9 @@ func (c *Client) GetMapping(protocol string, port int) (netip.AddrPort, bool) {
 	return a, ok
 }
 
-// Close ends asking, and gives the ports back: while they last, a router refuses them to
-// the next client, which has another nonce (RFC 6887, 11.3). Where it does not hear that,
-// they end by themselves within two hours.
+// Close stops renewals and deletes the mappings. While a mapping exists, the router refuses the
+// port to the next client, which has a different nonce (RFC 6887, 11.3). If the router misses the
+// deletion, the mappings expire within two hours.
 func (c *Client) Close() error {
 	c.cancelRenewals()
 	c.renewals.Wait()
@@ -138,7 +140,8 @@ func (c *Client) Close() error {
 	return nil
 }
 
-// deleteMapping ends a mapping (RFC 6887, 15.1). It fails when no answer comes, of whatever kind.
+// deleteMapping deletes a mapping (RFC 6887, 15.1). It fails only if no response arrives; a refusal
+// counts as success.
 func (c *Client) deleteMapping(ctx context.Context, in internalPort) error {
 	_, err := c.roundTrip(ctx, mapMessage{protocol: in.protocol, internalPort: in.port, externalAddr: netip.AddrPortFrom(unspecifiedAddr(c.localAddr), 0)})
 	if _, answered := errors.AsType[ResultCode](err); answered {
@@ -147,8 +150,8 @@ func (c *Client) deleteMapping(ctx context.Context, in internalPort) error {
 	return err
 }
 
-// roundTrip sends a request until it is answered, and returns the answer to it. A refusal is
-// a Result.
+// roundTrip sends a request, with retries, and returns the router's response. If the router
+// refuses, the error is a [ResultCode].
 func (c *Client) roundTrip(ctx context.Context, want mapMessage) (mapMessage, error) {
 	want.clientAddr, want.nonce = c.localAddr, c.nonce
 	conn, err := net.DialUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(c.localAddr, 0)), net.UDPAddrFromAddrPort(c.gateway))
@@ -175,7 +178,8 @@ func (c *Client) roundTrip(ctx context.Context, want mapMessage) (mapMessage, er
 	return mapMessage{}, ErrNoResponse
 }
 
-// readMatchingResponse reads until the answer to want has come, or the deadline.
+// readMatchingResponse reads until the response that matches want arrives or the read deadline
+// passes.
 func (c *Client) readMatchingResponse(conn *net.UDPConn, want mapMessage) (mapMessage, bool) {
 	buf := make([]byte, maxMessageSize+1)
 	for {

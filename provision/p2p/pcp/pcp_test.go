@@ -10,17 +10,17 @@ import (
 	"time"
 )
 
-// fakeRouter is a router that speaks the protocol on an address of this machine.
+// fakeRouter is a PCP server that listens on an address of this machine.
 type fakeRouter struct {
 	conn           *net.UDPConn
-	respond        func(mapMessage) mapMessage // the answer to a request
-	requestsToDrop atomic.Int32                // requests that get lost first
+	respond        func(mapMessage) mapMessage // computes the response to a request
+	requestsToDrop atomic.Int32                // number of initial requests to drop
 	requestCount   atomic.Int32
-	port           uint16 // 0: any
-	decoyPacket    []byte // sent before every answer
+	port           uint16 // 0 picks a free port
+	decoyPacket    []byte // a packet sent before every response
 }
 
-// start starts a router; it ends with the test.
+// start starts the server, which stops when the test ends.
 func (g *fakeRouter) start(t testing.TB, ip string) *fakeRouter {
 	t.Helper()
 	conn, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(netip.MustParseAddr(ip), g.port)))
@@ -63,7 +63,8 @@ func (g *fakeRouter) serve() {
 	}
 }
 
-// decodeRequest decodes by the figures of RFC 6887, 7.1 and 11.1, for itself.
+// decodeRequest decodes a request according to the figures in RFC 6887, 7.1 and 11.1, independently
+// of the code under test.
 func decodeRequest(b []byte) (m mapMessage, ok bool) {
 	if len(b) != 60 || b[0] != 2 || b[1] != 1 || b[2] != 0 || b[3] != 0 {
 		return m, false
@@ -83,13 +84,14 @@ func grantMappingAt(ip string) func(mapMessage) mapMessage {
 	}
 }
 
-// Rule: a router that passes the port says where, for both protocols, also when the
-// first request gets lost; answers to somebody else do not count.
+// TestAddMapping_ReportsExternalAddress checks that the client reports the external address for
+// both protocols, even if the first request is lost. It must ignore responses that are meant for
+// another client.
 func TestAddMapping_ReportsExternalAddress(t *testing.T) {
 	for ip, externalIP := range map[string]string{"127.0.0.1": "8.0.0.9", "::1": "2600::5"} {
 		t.Run(ip, func(t *testing.T) {
 			other := mapMessage{protocol: ProtocolUDP, internalPort: 4717, externalAddr: netip.MustParseAddrPort("9.9.9.9:9")}
-			g := &fakeRouter{respond: grantMappingAt(externalIP), decoyPacket: other.encodeResponse()} // with another nonce
+			g := &fakeRouter{respond: grantMappingAt(externalIP), decoyPacket: other.encodeResponse()} // the decoy has a different nonce
 			g.requestsToDrop.Store(1)
 			g.start(t, ip)
 			c := New(g.addr(), netip.MustParseAddr(ip))
@@ -103,14 +105,15 @@ func TestAddMapping_ReportsExternalAddress(t *testing.T) {
 					t.Errorf("%s: got %v, %v; want %v", protocol, got, ok, want)
 				}
 			}
-			if n := g.requestCount.Load(); n < 3 { // a slow answer is asked for again
+			if n := g.requestCount.Load(); n < 3 { // a slow response causes extra requests
 				t.Errorf("%d requests, want 3", n)
 			}
 		})
 	}
 }
 
-// Rule: the ports of other doors are not taken for the one that friends call.
+// TestGetMapping_TracksPortsSeparately checks that the mapping of another listener's port is not
+// confused with that of the p2p port.
 func TestGetMapping_TracksPortsSeparately(t *testing.T) {
 	g := (&fakeRouter{respond: grantMappingAt("8.0.0.9")}).start(t, "127.0.0.1")
 	c := New(g.addr(), g.addr().Addr())
@@ -123,7 +126,8 @@ func TestGetMapping_TracksPortsSeparately(t *testing.T) {
 	}
 }
 
-// Rule: a port is free for the next client, though a router keeps each for one nonce.
+// TestClose_DeletesMappings checks that Close frees the port for the next client, although the
+// router binds each mapping to one nonce.
 func TestClose_DeletesMappings(t *testing.T) {
 	var noNonce, holder [12]byte
 	g := (&fakeRouter{respond: func(m mapMessage) mapMessage {
@@ -165,14 +169,15 @@ func TestRoundTrip_GivesUpOnSilentRouter(t *testing.T) {
 	if _, err := c.roundTrip(t.Context(), mapMessage{protocol: ProtocolUDP, internalPort: 9}); !errors.Is(err, ErrNoResponse) {
 		t.Errorf("got %v", err)
 	}
-	for begun := time.Now(); g.requestCount.Load() < maxAttempts && time.Since(begun) < time.Minute; time.Sleep(time.Millisecond) { // the last is on its way
+	for begun := time.Now(); g.requestCount.Load() < maxAttempts && time.Since(begun) < time.Minute; time.Sleep(time.Millisecond) { // the last request may still be in transit
 	}
 	if n := g.requestCount.Load(); n != maxAttempts {
 		t.Errorf("%d requests, want %d", n, maxAttempts)
 	}
 }
 
-// The bytes of a request as RFC 6887 draws them.
+// TestEncodeRequest_MatchesRFCLayout checks the encoding of a request against the layout in RFC
+// 6887.
 func TestEncodeRequest_MatchesRFCLayout(t *testing.T) {
 	b := mapMessage{lifetime: 2 * time.Hour, clientAddr: netip.MustParseAddr("192.168.1.2"), protocol: ProtocolTCP, internalPort: 4717,
 		externalAddr: netip.MustParseAddrPort("0.0.0.0:4717"), nonce: [12]byte{1, 2, 3}}.encodeRequest()
@@ -186,7 +191,7 @@ func TestEncodeRequest_MatchesRFCLayout(t *testing.T) {
 
 func FuzzAnswer(f *testing.F) {
 	f.Add(mapMessage{protocol: ProtocolUDP, internalPort: 1, externalAddr: netip.MustParseAddrPort("1.2.3.4:5")}.encodeResponse())
-	f.Add([]byte("\x00\x81\x00\x01\x00\x00\x00\x00")) // of a router that knows only NAT-PMP
+	f.Add([]byte("\x00\x81\x00\x01\x00\x00\x00\x00")) // the reply of a router that supports only NAT-PMP
 	f.Fuzz(func(t *testing.T, b []byte) {
 		m, err := decodeResponse(b)
 		if err == nil && len(b) == mapMessageSize && m.externalAddr.Addr().Is4() {

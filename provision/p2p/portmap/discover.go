@@ -12,8 +12,8 @@ import (
 	"redhen/provision/p2p/pcp"
 )
 
-// Discover looks for the router on the local network by all that routers may speak, side by
-// side, until ctx ends: UPnP and NAT-PMP, PCP, and PCP for the firewall of IPv6.
+// Discover searches the local network for the router until ctx is done. It tries all supported
+// protocols concurrently: UPnP and NAT-PMP, PCP for IPv4, and PCP for the IPv6 firewall.
 func Discover(ctx context.Context) (Mapper, error) {
 	initialRoutes := internetRoutes()
 	var mu sync.Mutex
@@ -43,30 +43,33 @@ func Discover(ctx context.Context) (Mapper, error) {
 	return discoveredMapper{found, func() bool { return internetRoutes() != initialRoutes }}, nil
 }
 
-// routeProbeAddrs is an address of each family, to ask the way to. Nothing is sent there.
+// routeProbeAddrs returns one internet address of each family, for route lookups. No packets are
+// sent to these addresses.
 func routeProbeAddrs() [2]netip.Addr {
 	return [2]netip.Addr{netip.MustParseAddr("8.8.8.8"), netip.MustParseAddr("2000::1")}
 }
 
 func internetRoutes() (routes [2]pcp.Route) {
 	for i, dst := range routeProbeAddrs() {
-		routes[i], _ = pcp.RouteTo(dst) // a family may have none
+		routes[i], _ = pcp.RouteTo(dst) // an address family may have no route
 	}
 	return routes
 }
 
-// discoveredMapper are routers as they were found from one place in a network.
+// discoveredMapper is the result of [Discover]. It holds the mappers that were found from one
+// position in the network.
 type discoveredMapper struct {
 	multiMapper
-	// routeChanged reports whether this machine has another router or address by now: IPv6 may come
-	// after IPv4, and with another prefix every night; a cable may go into another port.
+	// routeChanged reports whether the router or address of this machine has changed since
+	// discovery. For example, IPv6 may come up after IPv4, its prefix may change every night, or a
+	// cable may be moved to another port.
 	routeChanged func() bool
 }
 
-// multiMapper are the ways to ask one router, or two of them.
+// multiMapper combines the mappers for the different protocols of one router, or of two routers.
 type multiMapper []Mapper
 
-// AddMapping asks by every way; one that is granted is enough.
+// AddMapping requests the mapping from every mapper. It succeeds if at least one grants it.
 func (r multiMapper) AddMapping(ctx context.Context, protocol string, port int) error {
 	var errs []error
 	for _, m := range r {
@@ -80,8 +83,9 @@ func (r multiMapper) AddMapping(ctx context.Context, protocol string, port int) 
 	return errors.Join(errs...)
 }
 
-// GetMapping returns the port at a public address if there is one, else at any. Of public
-// ones that of IPv4 counts: a hole for IPv6 is at an address that the box knows anyway.
+// GetMapping returns a public external address for the port if there is one, and otherwise any
+// external address. It prefers a public IPv4 address, because an IPv6 pinhole is at an address that
+// the box already knows.
 func (r multiMapper) GetMapping(protocol string, port int) (at netip.AddrPort, ok bool) {
 	for _, m := range r {
 		a, granted := m.GetMapping(protocol, port)
@@ -96,7 +100,7 @@ func (r multiMapper) GetMapping(protocol string, port int) (at netip.AddrPort, o
 	return at, ok
 }
 
-// Close closes all.
+// Close closes all mappers.
 func (r multiMapper) Close() error {
 	var errs []error
 	for _, m := range r {

@@ -1,4 +1,4 @@
-// Package portmap asks the router of a home to pass a port through.
+// Package portmap asks a home router to forward a port, using UPnP, NAT-PMP or PCP.
 package portmap
 
 import (
@@ -13,11 +13,12 @@ import (
 	"redhen/provision/p2p/pcp"
 )
 
-// Mapper is a router that passes ports through when a box asks it to (UPnP, NAT-PMP, PCP).
+// Mapper is a client for a router that forwards ports on request (UPnP, NAT-PMP or PCP).
 type Mapper interface {
-	// AddMapping asks for the port of the protocol, "tcp" or "udp", and keeps asking.
+	// AddMapping requests a mapping for the port and keeps renewing it. protocol is "tcp" or "udp".
 	AddMapping(ctx context.Context, protocol string, port int) error
-	// GetMapping returns where the port is on the outside; false while the router refuses.
+	// GetMapping returns the external address of the port. It returns false while the router
+	// refuses the mapping.
 	GetMapping(protocol string, port int) (netip.AddrPort, bool)
 	Close() error
 }
@@ -28,39 +29,40 @@ var (
 	_ Mapper = multiMapper(nil)
 )
 
-// Status is what the router answered when it was asked to pass our port through.
+// Status is the outcome of asking the router to forward the port.
 type Status int
 
 const (
-	StatusNotRequested Status = iota // or not yet
-	StatusNoRouter                   // no router answers: it has no UPnP, NAT-PMP or PCP, or it is switched off
+	StatusNotRequested Status = iota // no request has been made, or none has finished
+	StatusNoRouter                   // no router answers: UPnP, NAT-PMP and PCP are missing or disabled
 	StatusRefused
-	StatusPrivateAddr // it passes the port, at an address that nobody outside can reach: another NAT is behind it
+	StatusPrivateAddr // mapped to a non-public address: there is another NAT upstream
 	StatusMapped
 )
 
-// String returns one word.
+// String returns a short description of the status.
 func (r Status) String() string {
 	return [...]string{"not asked", "silent", "refuses", "private", "passes"}[r]
 }
 
 const (
-	discoveryTimeout    = 10 * time.Second // to find a router
-	rediscoveryInterval = 5 * time.Minute  // to look for one again
-	statusPollInterval  = 15 * time.Second // at what it says
+	discoveryTimeout    = 10 * time.Second // for discovering a router
+	rediscoveryInterval = 5 * time.Minute  // before searching for a router again
+	statusPollInterval  = 15 * time.Second // between checks of the mappings
 )
 
-// Manager keeps a port passed through.
+// Manager keeps a port forwarded by the router.
 type Manager struct {
-	FindRouter      func(context.Context) (Mapper, error) // nil = Find
+	FindRouter      func(context.Context) (Mapper, error) // discovers the router; usually [Discover]
 	Port            int
-	ExtraTCPPorts   []int                          // ports of other doors, TCP alone; what becomes of them is not told
-	WantsExtraPorts func() bool                    // whether More are to be mapped at this moment; nil: never
-	OnStatus        func(Status, []netip.AddrPort) // hears what the router says, again and again
+	ExtraTCPPorts   []int                          // TCP ports of other listeners; their status is not reported
+	WantsExtraPorts func() bool                    // reports whether ExtraTCPPorts are wanted now; nil means never
+	OnStatus        func(Status, []netip.AddrPort) // called repeatedly with the status and the mapped addresses
 	Log             *slog.Logger
 }
 
-// Run asks until ctx ends. Routers come, go, and change their mind.
+// Run maintains the mappings until ctx is done. It repeats discovery as needed, because routers
+// appear, disappear and change their answers.
 func (k Manager) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		discoverCtx, cancel := context.WithTimeout(ctx, discoveryTimeout)
@@ -76,15 +78,16 @@ func (k Manager) Run(ctx context.Context) {
 	}
 }
 
-// staleMappingRemover is a Mapper that can remove mappings which an earlier run has left behind.
+// staleMappingRemover is a [Mapper] that can remove mappings that an earlier run left behind.
 type staleMappingRemover interface {
 	removeStaleMappings(ctx context.Context, ports []int) error
 }
 
 func (k Manager) wantsExtraPorts() bool { return k.WantsExtraPorts != nil && k.WantsExtraPorts() }
 
-// maintainMappings returns when ctx ends, the box has moved, WantsExtraPorts has changed, or the router has refused for a while: there
-// may be another one by then.
+// maintainMappings requests the mappings from r and reports their status periodically. It returns
+// when ctx is done, the machine's routes change, or the result of WantsExtraPorts changes. It also
+// returns when the router has refused for a while, because there may be a different router by then.
 func (k Manager) maintainMappings(ctx context.Context, r Mapper) {
 	for _, protocol := range []string{"udp", "tcp"} {
 		if err := r.AddMapping(ctx, protocol, k.Port); err != nil {
@@ -112,7 +115,7 @@ func (k Manager) maintainMappings(ctx context.Context, r Mapper) {
 			return
 		}
 		if p, ok := r.(discoveredMapper); ok && p.routeChanged() || k.wantsExtraPorts() != wantExtra {
-			return // closing r gives all ports back
+			return // the caller closes r, which releases all mappings
 		}
 	}
 }
@@ -124,7 +127,7 @@ func (k Manager) mappingStatus(r Mapper) (status Status, mapped []netip.AddrPort
 		a = netip.AddrPortFrom(a.Addr().Unmap(), a.Port())
 		switch {
 		case !ok || a.Port() == 0:
-		case !netaddr.IsPublic(a.Addr()): // it promises what it cannot keep
+		case !netaddr.IsPublic(a.Addr()): // the mapping is unreachable from the internet
 			status = max(status, StatusPrivateAddr)
 		default:
 			status = StatusMapped
@@ -134,7 +137,7 @@ func (k Manager) mappingStatus(r Mapper) (status Status, mapped []netip.AddrPort
 	return status, mapped
 }
 
-// sleepCtx waits; it reports false when ctx ended first.
+// sleepCtx waits for d. It returns false if ctx is done first.
 func sleepCtx(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()

@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// fakeMapper is a router that says at which address the port is; "" = it refuses.
+// fakeMapper is a Mapper that reports externalAddr for every port. It refuses all mappings if
+// externalAddr is empty.
 type fakeMapper struct {
 	externalAddr string
 	requestCount int
@@ -33,11 +34,11 @@ func (f *fakeMapper) GetMapping(string, int) (netip.AddrPort, bool) {
 
 func (f *fakeMapper) Close() error { f.closed = true; return nil }
 
-// Rule: a port at an address that nobody outside can reach (RFC 1918, RFC 6598) is none,
-// and one way by which it is passed is enough.
+// TestManager_ReportsMappingStatus checks that a mapping to a non-public address (RFC 1918, RFC
+// 6598) does not count as mapped, and that one successful mapper is enough.
 func TestManager_ReportsMappingStatus(t *testing.T) {
 	for _, c := range []struct {
-		at     []string // by each way
+		at     []string // the external address from each mapper
 		status Status
 		mapped string
 	}{
@@ -79,7 +80,8 @@ func TestManager_ReportsMappingStatus(t *testing.T) {
 	}
 }
 
-// Rule: a router that goes on refusing is left after a while: there may be another one.
+// TestManager_RediscoversAfterRefusals checks that the manager repeats discovery after a router has
+// refused for a while, because there may be a different router.
 func TestManager_RediscoversAfterRefusals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -99,7 +101,8 @@ func TestManager_RediscoversAfterRefusals(t *testing.T) {
 	})
 }
 
-// Rule: a box with another address asks anew, though the port is still passed to the old one.
+// TestManager_RemapsAfterAddressChange checks that the manager requests new mappings when the
+// machine's address changes, even though the port is still forwarded to the old address.
 func TestManager_RemapsAfterAddressChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		night := time.Now().Add(time.Hour)

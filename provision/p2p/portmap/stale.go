@@ -9,7 +9,7 @@ import (
 	"github.com/huin/goupnp/dcps/internetgateway2"
 )
 
-// maxMappingEntries bounds how many mappings of a router are read.
+// maxMappingEntries is the maximum number of mappings that are read from a router.
 const maxMappingEntries = 1000
 
 // upnpGateway is the part of a UPnP connection service that lists and removes port mappings
@@ -20,8 +20,9 @@ type upnpGateway interface {
 	LocalAddr() net.IP
 }
 
-// removeStaleMappings removes the UPnP mappings to these TCP ports of this machine that an earlier run has made.
-// On a router that refuses leases they never expire. NAT-PMP and PCP mappings always do.
+// removeStaleMappings removes the UPnP mappings that an earlier run created for these TCP ports of
+// this machine. On a router that does not support leases, such mappings never expire. NAT-PMP and
+// PCP mappings always expire.
 func (discoveredMapper) removeStaleMappings(ctx context.Context, ports []int) error {
 	ctx, cancel := context.WithTimeout(ctx, 3*discoveryTimeout)
 	defer cancel()
@@ -36,7 +37,8 @@ func (discoveredMapper) removeStaleMappings(ctx context.Context, ports []int) er
 	return errors.Join(errs...)
 }
 
-// asUPnPGateways ignores the errors of a discovery: most routers offer only one of the services.
+// asUPnPGateways converts the result of a UPnP discovery to a list of gateways. It ignores the
+// errors, because most routers offer only one of the services.
 func asUPnPGateways[T upnpGateway](found []T, _ []error, _ error) (list []upnpGateway) {
 	for _, g := range found {
 		list = append(list, g)
@@ -44,14 +46,15 @@ func asUPnPGateways[T upnpGateway](found []T, _ []error, _ error) (list []upnpGa
 	return list
 }
 
-// removeStaleFromGateway leaves alone what a person or another program has mapped: go-libp2p describes its
-// mappings as "libp2p".
+// removeStaleFromGateway removes the stale mappings from one gateway. It keeps mappings made by a
+// user or another program, which it recognizes because go-libp2p describes its own mappings as
+// "libp2p".
 func removeStaleFromGateway(ctx context.Context, g upnpGateway, ports []int) (errs error) {
 	var stale []uint16
 	for i := range uint16(maxMappingEntries) {
 		_, externalPort, protocol, internalPort, client, _, description, _, err := g.GetGenericPortMappingEntryCtx(ctx, i)
 		if err != nil {
-			break // the end of the list is an error, too
+			break // the end of the list is also reported as an error
 		}
 		if protocol == "TCP" && description == "libp2p" && g.LocalAddr().Equal(net.ParseIP(client)) && slices.Contains(ports, int(internalPort)) {
 			stale = append(stale, externalPort)

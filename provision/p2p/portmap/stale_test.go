@@ -18,8 +18,9 @@ type upnpMapping struct {
 	protocol, client, description string
 }
 
-// fakeGateway lists mappings by index, and answers an index past the end with an error
-// (WANIPConnection:1, section 2.4.14). Deleting moves the later ones up (section 2.4.17).
+// fakeGateway is a fake UPnP gateway. It lists mappings by index and returns an error for an index
+// past the end (WANIPConnection:1, section 2.4.14). Deleting a mapping shifts the later ones up
+// (section 2.4.17).
 type fakeGateway []upnpMapping
 
 func (m *fakeGateway) GetGenericPortMappingEntryCtx(_ context.Context, i uint16) (string, uint16, string, uint16, string, bool, string, uint32, error) {

@@ -12,24 +12,25 @@ import (
 )
 
 const (
-	// MaxHostnames is how many names of the internet a box may say it serves: its circle's,
-	// one of each house, and those of sites.
+	// MaxHostnames is the maximum number of hostnames that one box may register. They comprise the
+	// hostname of its circle, one for each house, and those of sites.
 	MaxHostnames = 128
-	hostnameTTL  = time.Hour // a box that still serves says so before
+	hostnameTTL  = time.Hour // a box must register its hostnames again within this time
 )
 
-// ErrInvalidHostnames says that what a box says it serves are not names, or too many.
+// ErrInvalidHostnames indicates that a box registered invalid hostnames or too many of them.
 var ErrInvalidHostnames = errors.New("not names of the internet")
 
-// hostnameOwner is a name, the circle that said first that it is theirs, and which of its boxes
-// serve it, until when.
+// hostnameOwner records which circle registered a hostname first, and when the registration of each
+// of its boxes expires.
 type hostnameOwner struct {
 	circle      ident.CircleID
 	expiryByBox map[ident.BoxID]time.Time
 }
 
-// RegisterHostnames notes by which names visitors may ask for a box, in place of those that it named
-// before. A name belongs to the circle that named it first, as long as one of its boxes does.
+// RegisterHostnames records the hostnames that a box serves to visitors, replacing its earlier
+// registration. A hostname belongs to the circle that registered it first, for as long as one of
+// that circle's boxes keeps it registered.
 func (r *Registry) RegisterHostnames(box ident.BoxID, names []string, now time.Time) error {
 	if len(names) > MaxHostnames || slices.ContainsFunc(names, func(n string) bool { return !isValidHostname(n) }) {
 		return ErrInvalidHostnames
@@ -60,8 +61,9 @@ func (r *Registry) RegisterHostnames(box ident.BoxID, names []string, now time.T
 	return nil
 }
 
-// BoxesForHostname returns the boxes that serve a name, none when nobody said so: those of the
-// house that it names, and the others of the circle.
+// BoxesForHostname returns the boxes that serve a hostname, or nothing if it is not registered.
+// house holds the boxes of the house that the hostname refers to, and others holds the remaining
+// boxes of the circle.
 func (r *Registry) BoxesForHostname(name string, now time.Time) (house, others []ident.BoxID) {
 	if r == nil {
 		return nil, nil
@@ -85,8 +87,9 @@ func (r *Registry) BoxesForHostname(name string, now time.Time) (house, others [
 	return house, others
 }
 
-// houseBoxesForHostname returns the boxes of the house that a name asks for, none when it is not a
-// house's label below a name of the circle. Callers hold r.mu.
+// houseBoxesForHostname returns the boxes of the house that a hostname refers to. It returns nil
+// unless the hostname consists of a house's label followed by a hostname of the circle. The caller
+// must hold r.mu.
 func (r *Registry) houseBoxesForHostname(circle ident.CircleID, name string) []ident.BoxID {
 	label, parent, _ := strings.Cut(name, ".")
 	if owner := r.hostnames[parent]; owner == nil || owner.circle != circle {
@@ -99,7 +102,8 @@ func (r *Registry) houseBoxesForHostname(circle ident.CircleID, name string) []i
 	return labels.BoxesInHouse(strings.TrimSuffix(label, localname.HouseConflictSuffix))
 }
 
-// IsCircleHostname reports whether a name is that of a circle or of one of its houses, and not of a site.
+// IsCircleHostname reports whether a hostname belongs to a circle or one of its houses rather than
+// to a hosted site.
 func (r *Registry) IsCircleHostname(name string) bool {
 	if r == nil {
 		return false
@@ -114,7 +118,7 @@ func (r *Registry) IsCircleHostname(name string) bool {
 	return false
 }
 
-// BoxesServingVisitors returns the boxes that serve any name, those of one circle together.
+// BoxesServingVisitors returns the boxes that serve at least one hostname, grouped by circle.
 func (r *Registry) BoxesServingVisitors(now time.Time) (circles [][]ident.BoxID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -133,12 +137,13 @@ func (r *Registry) BoxesServingVisitors(now time.Time) (circles [][]ident.BoxID)
 	return circles
 }
 
-// isRegistrationActive reports whether a box serves a name still. Callers hold r.mu.
+// isRegistrationActive reports whether the box's registration has not expired and the box is still
+// a member. The caller must hold r.mu.
 func (r *Registry) isRegistrationActive(c *hostnameOwner, box ident.BoxID, now time.Time) bool {
 	return now.Before(c.expiryByBox[box]) && r.tenants[c.circle].roster.IsActive(box)
 }
 
-// circleOf returns the circle that a box belongs to. Callers hold r.mu.
+// circleOf returns the circle that a box belongs to. The caller must hold r.mu.
 func (r *Registry) circleOf(box ident.BoxID) (ident.CircleID, bool) {
 	for id, t := range r.tenants {
 		if t.roster.IsActive(box) {
@@ -148,8 +153,8 @@ func (r *Registry) circleOf(box ident.BoxID) (ident.CircleID, bool) {
 	return "", false
 }
 
-// isValidHostname reports whether s is a name of the internet in lower case, of two labels or more
-// (RFC 1123 §2.1).
+// isValidHostname reports whether s is a lower-case hostname with at least two labels (RFC 1123
+// §2.1).
 func isValidHostname(s string) bool {
 	labels := strings.Split(s, ".")
 	return len(s) <= 253 && len(labels) > 1 && !slices.ContainsFunc(labels, func(l string) bool {

@@ -12,8 +12,9 @@ import (
 	"redhen/provision/wire"
 )
 
-// Rule: a name leads to the boxes that say they serve it, while they are of the circle
-// that said so first; what a box does not say again is forgotten.
+// TestHostnames_BelongToFirstCircleUntilExpiry checks that a hostname resolves to the boxes that
+// registered it, provided that they belong to the circle that registered it first. Registrations
+// that are not renewed must expire.
 func TestHostnames_BelongToFirstCircleUntilExpiry(t *testing.T) {
 	a, b, x := keyFromSeed(t, 1), keyFromSeed(t, 2), keyFromSeed(t, 4)
 	s, chain := newRosterChain(t, a, b)
@@ -64,15 +65,16 @@ func TestHostnames_BelongToFirstCircleUntilExpiry(t *testing.T) {
 	if named := r.BoxesServingVisitors(later); len(named) != 0 {
 		t.Errorf("named after all was forgotten: %v", named)
 	}
-	register(x, later.Add(time.Second), "hens.test") // the first have forgotten it
+	register(x, later.Add(time.Second), "hens.test") // the first circle's registration has expired
 	want("hens.test", later.Add(time.Second), x.BoxID())
 }
 
-// Rule: a house's name leads to the boxes of that house first, whoever says that it
-// serves it; the name of the circle, and one that only looks like a house's, to all alike.
+// TestHostnames_PreferBoxesOfNamedHouse checks that a house's hostname prefers the boxes of that
+// house, whichever boxes registered it. The circle's hostname, and a hostname that only resembles a
+// house's, treat all boxes alike.
 func TestHostnames_PreferBoxesOfNamedHouse(t *testing.T) {
 	a, b, x := keyFromSeed(t, 1), keyFromSeed(t, 2), keyFromSeed(t, 4)
-	s, chain := newRosterChain(t, a, b) // in the houses "box 0" and "box 1"
+	s, chain := newRosterChain(t, a, b) // the houses are named "box 0" and "box 1"
 	o, other := newRosterChain(t, x)
 	r := New([]ident.CircleID{s.Circle(), o.Circle()}, 0)
 	now := time.Unix(1_800_000_000, 0)
@@ -102,7 +104,7 @@ func TestHostnames_PreferBoxesOfNamedHouse(t *testing.T) {
 			t.Errorf("%s: house %v, others %v, want %v", name, house, others, want)
 		}
 	}
-	if err := r.RegisterHostnames(a.BoxID(), nil, now); err != nil { // the house is away
+	if err := r.RegisterHostnames(a.BoxID(), nil, now); err != nil { // the house's box stops serving
 		t.Fatal(err)
 	}
 	if house, others := r.BoxesForHostname("box-0.hens.test", now); len(house) != 0 || !slices.Equal(others, []ident.BoxID{b.BoxID()}) {

@@ -1,6 +1,7 @@
-// Package relayauth is what a rented relay knows of the circles that it serves: a host with
-// an address of its own that belongs to no circle. A box proves that it belongs to a
-// circle by showing the circle's chain of signed changes, which proves itself.
+// Package relayauth decides which boxes may use a rented relay, and tracks their quotas and
+// hostnames. A rented relay is a host with a public address that belongs to no circle. The circles
+// that it serves are its tenants. A box proves its membership by presenting the circle's roster, a
+// self-verifying chain of signed membership changes.
 package relayauth
 
 import (
@@ -17,33 +18,34 @@ import (
 )
 
 const (
-	maxCircuitsPerMinute    = 600 // connections that a circle may begin in a minute
+	maxCircuitsPerMinute    = 600 // relayed connections that one circle may open per minute
 	maxConcurrentChainReads = 2
 )
 
-// Registry is what a relay knows of circles.
+// Registry holds what a rented relay knows about the circles that it serves.
 type Registry struct {
 	allowedCircles map[ident.CircleID]bool
-	dailyByteLimit int64 // bytes that a circle may have passed on in a day; 0 = no bound
+	dailyByteLimit int64 // bytes forwarded per circle and day; 0 means no limit
 
-	mu               sync.Mutex // guards all below
+	mu               sync.Mutex // guards the fields below
 	tenants          map[ident.CircleID]*tenantState
-	hostnames        map[string]*hostnameOwner // by which visitors ask
+	hostnames        map[string]*hostnameOwner // hostnames that visitors may request
 	activeChainReads int
 }
 
+// tenantState holds the roster and the usage counters of one circle.
 type tenantState struct {
 	roster             *roster.State
 	minuteStart        time.Time
-	circuitsThisMinute int // connections since then
-	refusedCircuits    int // in all, for being too many
+	circuitsThisMinute int // connections opened since minuteStart
+	refusedCircuits    int // total connections refused because of a limit
 	dayStart           time.Time
-	bytesToday         int64 // bytes passed on since then
-	totalBytes         int64 // in all
+	bytesToday         int64 // bytes forwarded since dayStart
+	totalBytes         int64 // totalBytes forwarded in total
 }
 
-// New makes the rental of a relay that these circles may use, each for so many bytes a
-// day; 0 = no bound.
+// New creates the registry of a relay that the given circles may use. daily is the number of bytes
+// per day that the relay forwards for each circle; 0 means no limit.
 func New(circles []ident.CircleID, daily int64) *Registry {
 	r := &Registry{dailyByteLimit: daily, allowedCircles: map[ident.CircleID]bool{}, tenants: map[ident.CircleID]*tenantState{}, hostnames: map[string]*hostnameOwner{}}
 	for _, c := range circles {
@@ -52,7 +54,8 @@ func New(circles []ident.CircleID, daily int64) *Registry {
 	return r
 }
 
-// IsTenant reports whether the box belongs to a circle here. A nil *Rental has none.
+// IsTenant reports whether the box is a member of a circle that the relay serves. It returns false
+// if r is nil.
 func (r *Registry) IsTenant(b ident.BoxID) bool {
 	if r == nil {
 		return false
@@ -67,7 +70,9 @@ func (r *Registry) IsTenant(b ident.BoxID) bool {
 	return false
 }
 
-// AllowCircuit reports whether one box may now reach another through us.
+// AllowCircuit reports whether one box may open a relayed connection to another, and counts the
+// attempt. Both must belong to the same circle, which must be within its rate limit and daily
+// quota.
 func (r *Registry) AllowCircuit(from, to ident.BoxID, now time.Time) bool {
 	if r == nil {
 		return false
@@ -91,7 +96,8 @@ func (r *Registry) AllowCircuit(from, to ident.BoxID, now time.Time) bool {
 	return false
 }
 
-// isOverQuota reports whether a circle has used up its day. Callers hold r.mu.
+// isOverQuota reports whether a circle has used up its daily quota. It starts a new quota period if
+// 24 hours have passed. The caller must hold r.mu.
 func (r *Registry) isOverQuota(t *tenantState, now time.Time) bool {
 	if now.Sub(t.dayStart) >= 24*time.Hour {
 		t.dayStart, t.bytesToday = now, 0
@@ -99,13 +105,13 @@ func (r *Registry) isOverQuota(t *tenantState, now time.Time) bool {
 	return r.dailyByteLimit > 0 && t.bytesToday >= r.dailyByteLimit
 }
 
-// RecordTraffic counts bytes that were passed on to a box.
+// RecordTraffic charges bytes that were forwarded to a box to the circle of that box.
 func (r *Registry) RecordTraffic(to ident.BoxID, bytes int64, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, t := range r.tenants {
 		if t.roster.IsActive(to) {
-			r.isOverQuota(t, now) // a new day begins
+			r.isOverQuota(t, now) // starts a new quota period if one is due
 			t.bytesToday += bytes
 			t.totalBytes += bytes
 			return
@@ -113,7 +119,7 @@ func (r *Registry) RecordTraffic(to ident.BoxID, bytes int64, now time.Time) {
 	}
 }
 
-// IsOverQuota reports whether the circle of a box has used up its day.
+// IsOverQuota reports whether the circle of a box has used up its daily quota.
 func (r *Registry) IsOverQuota(box ident.BoxID, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -125,13 +131,14 @@ func (r *Registry) IsOverQuota(box ident.BoxID, now time.Time) bool {
 	return false
 }
 
-// ErrNotAllowed says that the operator has not allowed the circle.
+// ErrNotAllowed indicates that the relay's operator has not allowed the circle.
 var ErrNotAllowed = errors.New("circle is not allowed here")
 
-// AddRosterChain takes a chain if it is the longest of an allowed circle.
+// AddRosterChain verifies a roster chain and stores it if it is the longest chain seen for an
+// allowed circle.
 func (r *Registry) AddRosterChain(raw [][]byte) error {
 	var changes []roster.Change
-	var circle ident.CircleID // the last that the chain begins: who went away from an allowed one is a stranger
+	var circle ident.CircleID // the last circle that the chain creates: a split-off circle is not allowed
 	for _, b := range raw {
 		c, err := roster.Decode(b)
 		if err != nil {
@@ -139,7 +146,7 @@ func (r *Registry) AddRosterChain(raw [][]byte) error {
 		}
 		changes, circle = append(changes, c), cmp.Or(c.CreatedCircleID(), circle)
 	}
-	if !r.allowedCircles[circle] { // before signatures cost anything
+	if !r.allowedCircles[circle] { // checked before the costly signature verification
 		return ErrNotAllowed
 	}
 	s, err := roster.Replay(changes)
@@ -156,12 +163,14 @@ func (r *Registry) AddRosterChain(raw [][]byte) error {
 	case t == nil:
 		r.tenants[s.Circle()] = &tenantState{roster: s}
 	case s.Len() > t.roster.Len():
-		t.roster = s // a circle whose chain has parted is served by the longer side
+		t.roster = s // if the chain has forked, the longer branch wins
 	}
 	return nil
 }
 
-// AdjustChainReads bounds the chains that are read at once.
+// AdjustChainReads adds delta to the number of roster chains that are being read. Callers pass 1
+// before reading and -1 afterwards. It refuses an increase and returns false if the limit has been
+// reached.
 func (r *Registry) AdjustChainReads(delta int) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -172,17 +181,18 @@ func (r *Registry) AdjustChainReads(delta int) bool {
 	return true
 }
 
-// TenantStats is a circle that a relay serves.
+// TenantStats holds the usage statistics of a circle that the relay serves.
 type TenantStats struct {
 	Circle          ident.CircleID
-	MemberCount     int   // of the circle
-	ConnectedCount  int   // connected now
-	RefusedCircuits int   // connections that were too many
-	TotalBytes      int64 // passed on since the start
-	BytesToday      int64 // of these, in its present day
+	MemberCount     int   // number of members
+	ConnectedCount  int   // members that are connected now
+	RefusedCircuits int   // connections refused because of a limit
+	TotalBytes      int64 // bytes forwarded since the relay started
+	BytesToday      int64 // bytes forwarded in the current 24-hour quota period
 }
 
-// Stats returns those that have shown a chain. here says who is connected now.
+// Stats returns statistics for the circles that have presented a roster chain. isConnected reports
+// whether a box is currently connected.
 func (r *Registry) Stats(isConnected func(ident.BoxID) bool) (list []TenantStats) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -21,7 +21,8 @@ func keyFromSeed(t testing.TB, seed byte) ident.Key {
 	return k
 }
 
-// newRosterChain makes a circle of the boxes, which the first one founds.
+// newRosterChain builds the roster and the encoded chain of a circle of the given boxes. The first
+// box creates the circle.
 func newRosterChain(t testing.TB, keys ...ident.Key) (*roster.State, [][]byte) {
 	t.Helper()
 	var raw [][]byte
@@ -52,8 +53,9 @@ func newRosterChain(t testing.TB, keys ...ident.Key) (*roster.State, [][]byte) {
 	return s, raw
 }
 
-// Rule: a relay knows a box by the chain of an allowed circle alone, never forgets a
-// newer chain for an older one, and bounds what one circle may begin in a minute.
+// TestRegistry_AuthorizesByRosterChain checks that only the roster chain of an allowed circle
+// authorizes a box, that an older chain never replaces a newer one, and that each circle's
+// connections per minute are limited.
 func TestRegistry_AuthorizesByRosterChain(t *testing.T) {
 	a, b, c, x := keyFromSeed(t, 1), keyFromSeed(t, 2), keyFromSeed(t, 3), keyFromSeed(t, 4)
 	s, chain := newRosterChain(t, a, b, c)
@@ -92,8 +94,8 @@ func TestRegistry_AuthorizesByRosterChain(t *testing.T) {
 	}
 }
 
-// Rule: a circle has its bytes of a day, no more, and again the next day; another
-// circle does not pay for it.
+// TestRegistry_EnforcesDailyQuota checks that a circle can use only its daily quota, that the quota
+// resets the next day, and that other circles are not affected.
 func TestRegistry_EnforcesDailyQuota(t *testing.T) {
 	a, b, x := keyFromSeed(t, 1), keyFromSeed(t, 2), keyFromSeed(t, 4)
 	s, chain := newRosterChain(t, a, b)

@@ -1,9 +1,9 @@
-// Package rendezvous is the last rung of the ladder: computers of strangers, by which
-// two boxes that nobody can call find each other. The public DHT keeps where a box is,
-// and public relays pass the first words, until the boxes have punched a way of their own.
+// Package rendezvous lets two boxes find each other through the public libp2p DHT. It is the last
+// resort when neither box is reachable from the internet. The DHT stores the addresses of a box,
+// and public relays carry the first messages until hole punching has created a direct connection.
 //
-// What strangers learn: that the addresses of a house and a key made of the box's name
-// belong together. A box that is not known by name cannot be found.
+// Public DHT peers learn that the addresses of a house belong to a key derived from the box ID. A
+// box cannot be looked up without knowing its ID.
 package rendezvous
 
 import (
@@ -31,36 +31,37 @@ import (
 )
 
 const (
-	maxAddrs     = 8 // taken from one answer
-	maxProviders = 4 // looked at for one box
+	maxAddrs     = 8 // per announcement or peer record
+	maxProviders = 4 // provider records examined per lookup
 )
 
-// ErrNoDHTPeers says that no stranger answers.
+// ErrNoDHTPeers indicates that no public DHT peer answered.
 var ErrNoDHTPeers = errors.New("rendezvous: no stranger answers")
 
-// Config says how strangers are met.
+// Config configures a [DHTClient].
 type Config struct {
-	// NewHost makes a host that listens nowhere, for the talk with strangers. Its name
-	// must not be that of the box.
+	// NewHost creates the dial-only host that talks to the DHT. Its peer ID must differ from that
+	// of the box.
 	NewHost func(...libp2p.Option) (host.Host, error)
-	// BootstrapPeers is whom to ask first; nil = the public DHT's own.
+	// BootstrapPeers are the DHT peers to contact first. Nil selects the defaults of the public
+	// DHT.
 	BootstrapPeers []peer.AddrInfo
-	Logger         *slog.Logger // nil = none
+	Logger         *slog.Logger // nil disables logging
 }
 
-// DHTClient is a client of the DHT. It is safe for concurrent use.
+// DHTClient is a client of the public DHT. It is safe for concurrent use.
 type DHTClient struct {
 	cfg            Config
 	host           host.Host
 	dht            *dht.IpfsDHT
-	announcedAddrs atomic.Pointer[[]ma.Multiaddr] // of the box, as last announced
+	announcedAddrs atomic.Pointer[[]ma.Multiaddr] // the box's addresses as last announced
 
-	announceMu sync.Mutex // one at a time
+	announceMu sync.Mutex // serializes Announce
 }
 
 var _ io.Closer = (*DHTClient)(nil)
 
-// Connect connects to the DHT.
+// Connect joins the DHT and returns a client.
 func Connect(ctx context.Context, cfg Config) (*DHTClient, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -86,7 +87,7 @@ func Connect(ctx context.Context, cfg Config) (*DHTClient, error) {
 	return s, nil
 }
 
-// bootstrap connects to those who are asked first, and learns of their neighbours.
+// bootstrap connects to the bootstrap peers and fills the routing table.
 func (s *DHTClient) bootstrap(ctx context.Context) error {
 	var wg sync.WaitGroup
 	var connected atomic.Int32
@@ -103,7 +104,7 @@ func (s *DHTClient) bootstrap(ctx context.Context) error {
 	}
 	ticker := time.NewTicker(50 * time.Millisecond)
 	defer ticker.Stop()
-	for s.dht.RoutingTable().Size() == 0 { // whoever is met is first asked whether it serves
+	for s.dht.RoutingTable().Size() == 0 { // a peer is added only after a check that it serves the DHT
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
@@ -118,7 +119,7 @@ func (s *DHTClient) bootstrap(ctx context.Context) error {
 	}
 }
 
-// Close ends the talk.
+// Close shuts down the DHT client and its host.
 func (s *DHTClient) Close() error {
 	if s.dht != nil {
 		s.dht.Close()
@@ -126,7 +127,7 @@ func (s *DHTClient) Close() error {
 	return s.host.Close()
 }
 
-// dhtKey is where the DHT keeps what belongs to a box.
+// dhtKey returns the key under which the DHT stores the addresses of a box.
 func dhtKey(box ident.BoxID) cid.Cid {
 	sum := sha256.Sum256([]byte("redhen box " + string(box)))
 	h, err := multihash.Encode(sum[:], multihash.SHA2_256)
@@ -136,7 +137,8 @@ func dhtKey(box ident.BoxID) cid.Cid {
 	return cid.NewCidV1(cid.Raw, h)
 }
 
-// Announce tells where a box is. Strangers forget it after a day or two.
+// Announce publishes the addresses of a box in the DHT. DHT peers drop the record after a day or
+// two.
 func (s *DHTClient) Announce(ctx context.Context, box ident.BoxID, addrs []ma.Multiaddr) error {
 	s.announceMu.Lock()
 	defer s.announceMu.Unlock()
@@ -148,7 +150,8 @@ func (s *DHTClient) Announce(ctx context.Context, box ident.BoxID, addrs []ma.Mu
 	return nil
 }
 
-// FindAddrs returns where a box said it is, the newest or not: hints, proved by connecting.
+// FindAddrs returns addresses that a box has announced. They may be outdated, so they are only
+// hints that must be verified by connecting.
 func (s *DHTClient) FindAddrs(ctx context.Context, box ident.BoxID) (addrs []ma.Multiaddr) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -159,13 +162,14 @@ func (s *DHTClient) FindAddrs(ctx context.Context, box ident.BoxID) (addrs []ma.
 			}
 		}
 		if len(addrs) > 0 {
-			return addrs // further ones are older, and a person waits
+			return addrs // later results are older, and a user is waiting
 		}
 	}
 	return addrs
 }
 
-// RelayCandidates returns strangers that offer to relay, those met first.
+// RelayCandidates returns up to max peers from the routing table that offer to relay, in the order
+// of that table.
 func (s *DHTClient) RelayCandidates(ctx context.Context, max int) (list []peer.AddrInfo) {
 	for _, p := range s.dht.RoutingTable().ListPeers() {
 		if ctx.Err() != nil || len(list) == max {
@@ -180,5 +184,5 @@ func (s *DHTClient) RelayCandidates(ctx context.Context, max int) (list []peer.A
 	return list
 }
 
-// QueryTimeout is how long a search may take: the public DHT is wide.
+// QueryTimeout is how long a DHT query may take. It is long because the public DHT is large.
 const QueryTimeout = 30 * time.Second

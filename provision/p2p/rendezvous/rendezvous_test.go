@@ -14,8 +14,9 @@ import (
 	"redhen/provision/ident"
 )
 
-// Rule: the place of a box in the DHT never changes, or boxes of two versions do not
-// find each other. (What is done there is tested on the internet of p2ptest.)
+// TestDHTKey_IsStable checks that the DHT key of a box never changes, because boxes of different
+// versions could otherwise not find each other. The DHT operations themselves are tested on the
+// simulated internet of p2ptest.
 func TestDHTKey_IsStable(t *testing.T) {
 	const box = ident.BoxID("12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5")
 	const want = "bafkreiattzeimpc7q4maf3g2bvf3bnbrlprzxta3z4gxumvg4fpnbvair4"
@@ -27,7 +28,8 @@ func TestDHTKey_IsStable(t *testing.T) {
 	}
 }
 
-// Rule: without an internet it says so, within its time, and leaves nothing behind.
+// TestConnect_FailsWhenNoPeerAnswers checks that Connect reports an unreachable DHT in time and
+// leaves no connections open.
 func TestConnect_FailsWhenNoPeerAnswers(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()

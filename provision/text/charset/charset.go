@@ -1,6 +1,7 @@
-// Package charset tells in which code an old text is written, and reads it: what Notepad
-// wrote before Windows knew UTF-8, and what phones and computers in Asia, Russia and
-// Greece did. Nobody says it with the file; it has to be seen by what makes sense.
+// Package charset detects the character encoding of a text file and decodes the file. It covers
+// what Notepad wrote before Windows used UTF-8, and what phones and computers in Asia, Russia and
+// Greece wrote. Such files do not declare their encoding, so the package picks the encoding in
+// which the text is most plausible.
 package charset
 
 import (
@@ -20,26 +21,29 @@ import (
 	"golang.org/x/text/encoding/unicode/utf32"
 )
 
-// Encoding is one way to write letters in bytes.
+// Encoding is a character encoding.
 type Encoding struct {
-	// Name is what browsers call it (WHATWG Encoding Standard), or else IANA: "windows-1252".
+	// Name is the name from the WHATWG Encoding Standard, which browsers use, or else the IANA
+	// name. An example is "windows-1252".
 	Name string
-	// HasBOM tells that the text begins with a mark of its coding, by which browsers go first.
+	// HasBOM reports whether the text starts with a byte order mark. Browsers give the mark
+	// precedence.
 	HasBOM bool
 
-	codec         encoding.Encoding // nil: UTF-8
-	rarityPenalty float64           // what speaks against it from the start
-	languages     []languageProfile // with Latin letters, that are written in it
+	codec         encoding.Encoding // nil means UTF-8
+	rarityPenalty float64           // initial score penalty for an uncommon encoding
+	languages     []languageProfile // Latin-script languages that use this encoding
 }
 
-// Bounds of how much of a text is looked at, in bytes: for what cannot be UTF-8, and for
-// what makes sense in which coding.
+// Limits on how many bytes of a text are examined. The first applies to checks such as UTF-8
+// validity, the second to the sample that is scored in each candidate encoding.
 const (
 	maxDetectBytes = 32 << 10
 	maxSampleBytes = 4 << 10
 )
 
-// Detect tells the coding of a text by all of it, or by its first 32 KiB, which may end within a letter.
+// Detect returns the encoding of a text. The caller passes either the whole text or its first 32
+// KiB, which may end in the middle of a character.
 func Detect(text []byte) Encoding {
 	text = text[:min(len(text), maxDetectBytes)]
 	switch {
@@ -63,8 +67,8 @@ func Detect(text []byte) Encoding {
 	return mostLikelyEncoding(sampleLines(text))
 }
 
-// sampleLines is some lines that say most: with letters that ASCII has not. In none of the
-// codings is the end of a line a part of a letter.
+// sampleLines returns the most informative lines of a text: those with non-ASCII bytes. Splitting
+// at newlines is safe, because none of the candidate encodings uses that byte inside a character.
 func sampleLines(text []byte) (lines []byte) {
 	for line := range bytes.Lines(text) {
 		if countNonASCII(line) > 0 {
@@ -77,13 +81,14 @@ func sampleLines(text []byte) (lines []byte) {
 	return lines
 }
 
-// Decode returns the text, which is in this coding, without its mark. What cannot be read is
-// "\ufffd"; the beginning of a letter at the end is left out.
+// Decode converts text from this encoding to UTF-8 and removes the byte order mark. Invalid
+// sequences become "\ufffd". An incomplete character at the end is dropped.
 func (c Encoding) Decode(text []byte) string {
 	return strings.TrimSuffix(c.decodeRaw(text), "\ufffd")
 }
 
-// decodeRaw keeps what the beginning of a letter at the end looks like: it speaks against a coding.
+// decodeRaw is like [Encoding.Decode], but keeps what an incomplete final character decodes to.
+// Detection counts that against the encoding.
 func (c Encoding) decodeRaw(text []byte) string {
 	if c.codec == nil {
 		return strings.ToValidUTF8(string(bytes.TrimPrefix(trimPartialRune(text), []byte("\xef\xbb\xbf"))), "\ufffd")
@@ -95,7 +100,7 @@ func (c Encoding) decodeRaw(text []byte) string {
 	return strings.TrimPrefix(strings.ToValidUTF8(string(b), "\ufffd"), "\ufeff")
 }
 
-// trimPartialRune cuts the beginning of a letter off the end.
+// trimPartialRune removes an incomplete UTF-8 sequence from the end of text.
 func trimPartialRune(text []byte) []byte {
 	for i := 1; i <= min(3, len(text)); i++ {
 		if b := text[len(text)-i]; utf8.RuneStart(b) {
@@ -108,15 +113,16 @@ func trimPartialRune(text []byte) []byte {
 	return text
 }
 
-// isUTF8 lets a text end within a letter, unless that would be its only one beyond ASCII
-// and nobody cut it: the "é" of an old "Café" looks like the beginning of one.
+// isUTF8 reports whether text is UTF-8. The text may end in the middle of a character, unless that
+// is its only non-ASCII character and the text was not truncated. The exception is needed because
+// the "é" of "Café" in a legacy encoding looks like the start of a UTF-8 sequence.
 func isUTF8(text []byte) bool {
 	complete := trimPartialRune(text)
 	return utf8.Valid(complete) && (len(complete) == len(text) || len(text) == maxDetectBytes || countNonASCII(complete) > 0)
 }
 
-// detectUTF16 finds UTF-16 without a mark: one byte of each letter of an alphabet is less than any
-// that a text has otherwise.
+// detectUTF16 recognizes UTF-16 without a byte order mark. In alphabetic scripts, one byte of each
+// code unit is lower than any byte that otherwise occurs in text.
 func detectUTF16(text []byte) (Encoding, bool) {
 	var low [2]int
 	for i, b := range text {
@@ -133,7 +139,8 @@ func detectUTF16(text []byte) (Encoding, bool) {
 	return Encoding{}, false
 }
 
-// candidateEncodings are the codings of people who write; the first of equals counts.
+// candidateEncodings returns the legacy encodings that are in common use. If two have the same
+// score, the earlier one wins.
 func candidateEncodings() []Encoding {
 	return []Encoding{
 		{Name: "windows-1252", codec: charmap.Windows1252, languages: westernLanguages()},
@@ -159,14 +166,15 @@ func candidateEncodings() []Encoding {
 	}
 }
 
-// mostLikelyEncoding reads the text in each coding, and takes the one in which it makes most sense.
+// mostLikelyEncoding decodes text in each candidate encoding and returns the encoding with the most
+// plausible result.
 func mostLikelyEncoding(text []byte) Encoding {
 	list := candidateEncodings()
 	best, bestScore := list[0], -1e9
 	hints := icuConfidence(text)
 	hintWeight := 0.006 * float64(countNonASCII(text))
 	if len(text) < 20 {
-		hintWeight = 0 // statistics need some words
+		hintWeight = 0 // too short for statistical detection
 	}
 	for _, c := range list {
 		decoded := c.decodeRaw(text)
@@ -178,7 +186,7 @@ func mostLikelyEncoding(text []byte) Encoding {
 	return best
 }
 
-// countNonASCII counts the bytes that ASCII has not.
+// countNonASCII returns the number of non-ASCII bytes in text.
 func countNonASCII(text []byte) (n int) {
 	for _, b := range text {
 		if b >= utf8.RuneSelf {
@@ -188,7 +196,7 @@ func countNonASCII(text []byte) (n int) {
 	return n
 }
 
-// encodingFamily joins the codings of Latin letters that differ in few places.
+// encodingFamily maps Latin-script encodings that differ in only a few code points to one name.
 func encodingFamily(name string) string {
 	switch name = strings.ToLower(name); name {
 	case "iso-8859-1":
@@ -201,8 +209,8 @@ func encodingFamily(name string) string {
 	return name
 }
 
-// icuConfidence asks the statistics of ICU which languages with Latin letters it looks like: 0 to
-// 100 for each family.
+// icuConfidence runs ICU's statistical detection of Latin-script languages on text. It returns a
+// confidence from 0 to 100 for each encoding family.
 func icuConfidence(text []byte) map[string]float64 {
 	hints := map[string]float64{}
 	all, err := chardet.NewTextDetector().DetectAll(text)

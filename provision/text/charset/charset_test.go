@@ -7,7 +7,8 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// TestDetect_LegacyEncodings: short texts as people have them, in the codings of their time.
+// TestDetect_LegacyEncodings checks that short everyday texts in legacy encodings are detected and
+// decoded.
 func TestDetect_LegacyEncodings(t *testing.T) {
 	codes := map[string]Encoding{}
 	for _, c := range candidateEncodings() {
@@ -47,7 +48,8 @@ func TestDetect_LegacyEncodings(t *testing.T) {
 	}
 }
 
-// TestDetect_ByteOrderMarksAndTruncation: who says how a text is written is believed, and the mark is no letter.
+// TestDetect_ByteOrderMarksAndTruncation checks that a byte order mark determines the encoding and
+// is not part of the decoded text. It also covers unmarked UTF-16 and truncated input.
 func TestDetect_ByteOrderMarksAndTruncation(t *testing.T) {
 	const text = "Grüße, 5 €\n"
 	for name, code := range map[string]func() (string, error){
@@ -76,9 +78,9 @@ func TestDetect_ByteOrderMarksAndTruncation(t *testing.T) {
 	}
 	long := strings.Repeat("K", maxDetectBytes)
 	for text, want := range map[string]string{
-		"Süßer Kä"[:10]: "Süßer K", long[1:] + "ä"[:1]: long[1:], // cut within a letter
-		"Grüße aus Köln\x00\x00":            "Grüße aus Köln\x00\x00", // filled up with zeros
-		"\x1f\x04@\x048\x042\x045\x04B\x04": "Привет",                 // UTF-16 without a mark, and without a zero
+		"Süßer Kä"[:10]: "Süßer K", long[1:] + "ä"[:1]: long[1:], // truncated inside a character
+		"Grüße aus Köln\x00\x00":            "Grüße aus Köln\x00\x00", // padded with zeros
+		"\x1f\x04@\x048\x042\x045\x04B\x04": "Привет",                 // UTF-16 with no byte order mark and no zero byte
 		"\xff\xfe\x00\x00\xe4\x00\x00\x00":  "ä",                      // UTF-32
 	} {
 		if c := Detect([]byte(text)); c.Decode([]byte(text)) != want {
@@ -87,7 +89,7 @@ func TestDetect_ByteOrderMarksAndTruncation(t *testing.T) {
 	}
 }
 
-// BenchmarkOf tells the coding of a long text from an old Windows.
+// BenchmarkOf measures detection on a long windows-1252 text.
 func BenchmarkOf(b *testing.B) {
 	text := []byte(strings.Repeat("Viele Gr\xfc\xdfe aus K\xf6ln, und bis bald\r\n", 1000))
 	for b.Loop() {

@@ -7,8 +7,9 @@ import (
 	"unicode/utf8"
 )
 
-// languageProfile is what one with Latin letters has beyond a to z, and which of those it hardly
-// writes. In the wrong coding a text has letters of several, or the rare ones of one.
+// languageProfile lists the letters beyond a to z that a Latin-script language uses often and
+// seldom, and the letters from a to z that it hardly ever uses. A text decoded with the wrong
+// encoding contains letters of several languages, or the rare letters of one.
 type languageProfile struct{ commonLetters, rareLetters, unusedLetters string }
 
 func westernLanguages() []languageProfile {
@@ -37,7 +38,7 @@ func centralEuropeanLanguages() []languageProfile {
 	}
 }
 
-func turkishLanguages() []languageProfile { return []languageProfile{{"ıiüşçğö", "â", "wqj"}} } // i is the small İ
+func turkishLanguages() []languageProfile { return []languageProfile{{"ıiüşçğö", "â", "wqj"}} } // i is the lower case of İ
 
 func balticLanguages() []languageProfile {
 	return []languageProfile{
@@ -47,7 +48,8 @@ func balticLanguages() []languageProfile {
 	}
 }
 
-// bestLanguageScore tells how much the Latin letters of a text speak for it, in the language that they suit best.
+// bestLanguageScore scores the Latin letters of a text against each of the languages and returns
+// the best score.
 func bestLanguageScore(text string, languages []languageProfile) float64 {
 	counts := map[rune]float64{}
 	for _, r := range text {
@@ -66,8 +68,9 @@ func bestLanguageScore(text string, languages []languageProfile) float64 {
 	return best / 1000
 }
 
-// score is in whole thousandths, so that its sum is the same in any order. The letters of
-// neighbours count little against it: names have them.
+// score scores letter counts against the language. The score is in whole thousandths, so that the
+// sum does not depend on the order of iteration. Letters of neighbouring languages get only a small
+// penalty, because they occur in names.
 func (l languageProfile) score(counts map[rune]float64, neighbours string) (sum float64) {
 	for r, n := range counts {
 		lower := unicode.ToLower(r)

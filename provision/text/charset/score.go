@@ -6,7 +6,8 @@ import (
 	"unicode/utf8"
 )
 
-// Letters that people write most, script by script. A text in the wrong coding has others.
+// The most frequently written letters of each script. A text decoded with the wrong encoding
+// contains other letters.
 const (
 	commonAlphabetLetters = "оеаинтсрвлк" + "αοιετσνηυρς" + "יוהלאתרבשמ" + "اليمونترةب"
 	rareAlphabetLetters   = "мдпуяыьгзбчйхжшюієїґ" + "πκμλάόίέήύώωδγθχφβ" + "נםכעדחקפטצגזסןךףץ" + "عدسفهكقحجأشطصىخذزضغئءؤإآ"
@@ -18,8 +19,9 @@ const (
 	commonHangulSyllables = "이다는을가에의하고지로사어그기도리한자나아시대서은를해일인정수부보게스라면있전과들상제주구만여세요안녕감니합습선물할머토금우유빵장목록까거것던때되며없었였내말문바발방버비생성소신실심야양연영오와원위으음임입작잘저적점조중진차처천초최치카크타터트파편포품프학행현호화회후히힘겠갑"
 )
 
-// plausibilityScore tells how much sense a text makes: each letter that ASCII has not counts for or
-// against it, by the bytes that it took in the codings of its script.
+// plausibilityScore scores how much a decoded text looks like natural language. Each non-ASCII
+// character adds to or subtracts from the score, in proportion to the bytes that it takes in the
+// encodings of its script.
 func plausibilityScore(text string) (score float64) {
 	before := ' '
 	for i, r := range text {
@@ -39,7 +41,8 @@ func plausibilityScore(text string) (score float64) {
 	return score
 }
 
-// canBeAdjacent reports whether two letters can stand side by side in a word: they are of one script.
+// canBeAdjacent reports whether two characters can be adjacent in a word, which requires letters to
+// be of the same script.
 func canBeAdjacent(a, b rune) bool {
 	if !unicode.IsLetter(a) || !unicode.IsLetter(b) || a < utf8.RuneSelf && b < utf8.RuneSelf {
 		return true
@@ -49,13 +52,15 @@ func canBeAdjacent(a, b rune) bool {
 
 func isHanOrKana(r rune) bool { return unicode.In(r, unicode.Han, unicode.Hiragana, unicode.Katakana) }
 
+// runeScore returns the score of the non-ASCII character r, given the characters before and after
+// it.
 func runeScore(r, before, after rune) float64 {
 	switch {
 	case r == utf8.RuneError, unicode.Is(unicode.Co, r), unicode.IsControl(r), 0x2500 <= r && r < 0x2600:
 		return -6
 	case r >= 0x3000 && isASCIILetter(before) && 'a' <= after && after <= 'z' && !strings.ContainsRune("，。、：；（）", r):
-		return -0.5 // an accent and the letter behind it, taken for one sign
-	case 0xff61 <= r && r <= 0xff9f: // katakana of half the width: what other bytes look like in Shift-JIS
+		return -0.5 // an accented letter and the next letter, misread as one character
+	case 0xff61 <= r && r <= 0xff9f: // half-width katakana: what foreign bytes look like in Shift-JIS
 		return 0.2
 	case unicode.In(r, unicode.Hiragana, unicode.Katakana):
 		return 2.2
@@ -68,13 +73,13 @@ func runeScore(r, before, after rune) float64 {
 	case unicode.IsLetter(r) && (unicode.IsDigit(before) || unicode.IsDigit(after)):
 		return -1
 	case unicode.Is(unicode.Latin, r) && unicode.IsLetter(before) && before >= utf8.RuneSelf && !isASCIILetter(after):
-		return -1.1 // accents side by side are rare, but within a word
+		return -1.1 // adjacent accented letters are rare, except inside a word
 	case unicode.Is(unicode.Latin, r):
-		return 0 // see fit
+		return 0 // scored by bestLanguageScore
 	case unicode.Is(unicode.Thai, r) && (!unicode.IsMark(r) || unicode.Is(unicode.Thai, before)):
 		return scoreIfIn(r, commonThaiLetters, 0.9, -1)
 	case unicode.IsMark(r) && !unicode.IsLetter(before), strings.ContainsRune("םןץףך", r) && unicode.IsLetter(after):
-		return -1.5 // a vowel of nothing, and the form of a last letter before another
+		return -1.5 // a vowel sign without a letter, or a final form inside a word
 	case unicode.IsMark(r):
 		return 0.8
 	case unicode.IsLetter(r):
@@ -82,13 +87,14 @@ func runeScore(r, before, after rune) float64 {
 	case r == '’' && unicode.IsLetter(before):
 		return 1
 	case unicode.IsLetter(before) && unicode.IsLetter(after) && r != '·' && r != '–' && r != '-':
-		return -3 // a sign within a word
+		return -3 // a symbol inside a word
 	}
 	return scoreIfIn(r, "“”„‘’–—…•€£§°²³«»¿¡©®№½×\u00a0", 0.6, -1)
 }
 
 func isASCIILetter(r rune) bool { return r < utf8.RuneSelf && unicode.IsLetter(r) }
 
+// scoreIfIn returns in if r is one of letters, and out otherwise.
 func scoreIfIn(r rune, letters string, in, out float64) float64 {
 	if strings.ContainsRune(letters, r) {
 		return in
@@ -96,7 +102,8 @@ func scoreIfIn(r rune, letters string, in, out float64) float64 {
 	return out
 }
 
-// discountUpperCase makes little of capitals: a text has few, and one in the wrong coding many.
+// discountUpperCase lowers the positive score of an upper-case letter. Real text has few capitals,
+// and wrongly decoded text has many.
 func discountUpperCase(r rune, score float64) float64 {
 	if unicode.IsUpper(r) && score > 0 {
 		return score * 0.85

@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// TestSort_NaturalOrder: numbers by their value, accents and case beside each other.
+// TestSort_NaturalOrder checks that numbers sort by value, and that names which differ in accents
+// or case sort next to each other.
 func TestSort_NaturalOrder(t *testing.T) {
 	for _, want := range [][]string{
 		{"Apfel.txt", "Äpfel.txt", "Öl.txt", "Photo 1.txt", "Photo 2.txt", "Photo 10.txt", "Zebra.txt"},
@@ -34,7 +35,8 @@ func TestSort_NaturalOrder(t *testing.T) {
 	}
 }
 
-// TestQuery_IgnoresAccentsCaseAndWidth: whoever looks for a name need not have its letters on the keys.
+// TestQuery_IgnoresAccentsCaseAndWidth checks that a name can be found without typing its special
+// characters.
 func TestQuery_IgnoresAccentsCaseAndWidth(t *testing.T) {
 	for _, c := range []struct {
 		typed      string
@@ -77,7 +79,8 @@ func TestQuery_IgnoresAccentsCaseAndWidth(t *testing.T) {
 	}
 }
 
-// TestDisplayName_RevealsExtension: no name hides its ending, and those of people stay as they are.
+// TestDisplayName_RevealsExtension checks that a name cannot disguise its extension, and that
+// ordinary names are unchanged.
 func TestDisplayName_RevealsExtension(t *testing.T) {
 	for name, want := range map[string]string{
 		"photo\u202egpj.exe": "photogpj.exe", "a.jpg" + "          " + ".exe": "a.jpg .exe", "a.jpg\u2800\u3164\u00a0.exe": "a.jpg .exe",
@@ -90,7 +93,8 @@ func TestDisplayName_RevealsExtension(t *testing.T) {
 	}
 }
 
-// TestIsolateBidi_ProtectsSentence: a name in a sentence leaves the sentence as it is.
+// TestIsolateBidi_ProtectsSentence checks that a name embedded in a sentence does not reorder the
+// sentence.
 func TestIsolateBidi_ProtectsSentence(t *testing.T) {
 	for name, want := range map[string]string{"Käthe": "Käthe", "سارة": "\u2068سارة\u2069", "a\u202eb": "ab", "\u2068שרה\u2069": "\u2068שרה\u2069", "\u202eשרה": "\u2068שרה\u2069"} {
 		if got := IsolateBidi(name); got != want {
@@ -99,7 +103,8 @@ func TestIsolateBidi_ProtectsSentence(t *testing.T) {
 	}
 }
 
-// FuzzKeys: the quick way gives the keys of the thorough one, and Fold folds once.
+// FuzzKeys checks that the ASCII fast path gives the same keys as the collator, and that [Fold] is
+// idempotent.
 func FuzzKeys(f *testing.F) {
 	for _, s := range []string{"", "IMG_0010.JPG", "a 0 b 007", "Äpfel 10", "东京 2", "\xff", "~!{}", "٣"} {
 		f.Add(s, "Photo 2")
@@ -119,7 +124,7 @@ func FuzzKeys(f *testing.F) {
 	})
 }
 
-// BenchmarkSort sorts the names of a folder of 100,000 photos.
+// BenchmarkSort sorts the names in a folder of 100,000 photos.
 func BenchmarkSort(b *testing.B) {
 	names := make([]string, 100_000)
 	for i := range names {
@@ -130,7 +135,8 @@ func BenchmarkSort(b *testing.B) {
 	}
 }
 
-// TestFormsVersion_ChangesWithForms: forms are stored, so whoever changes them changes Rules.
+// TestFormsVersion_ChangesWithForms checks that [FormsVersion] changes whenever [SearchForms] does,
+// because the forms are stored.
 func TestFormsVersion_ChangesWithForms(t *testing.T) {
 	sum := crc32.NewIEEE()
 	for r := range rune(0x3100) {

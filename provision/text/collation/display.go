@@ -5,9 +5,9 @@ import (
 	"unicode"
 )
 
-// DisplayName returns a name as it is shown, so that its end is where it is: without the marks
-// that turn the direction of writing for others ("photo\u202egpj.exe"), and with one space
-// for many, and for letters that nobody sees. Names in Arabic or Hebrew need none of that.
+// DisplayName returns a name in a form that cannot disguise how it ends. It removes bidirectional
+// control characters ("photo\u202egpj.exe"), and collapses each run of spaces and invisible letters
+// into one space. Arabic and Hebrew names display correctly without those characters.
 func DisplayName(name string) string {
 	if isPrintableASCII(name) && !strings.Contains(name, "  ") {
 		return name
@@ -22,7 +22,7 @@ func DisplayName(name string) string {
 				b.WriteRune(r)
 			}
 			gap = true
-		case r == '\u2800', r == '\u3164', r == '\uffa0', r == '\u115f', r == '\u1160': // letters of nothing
+		case r == '\u2800', r == '\u3164', r == '\uffa0', r == '\u115f', r == '\u1160': // letters that render as blanks
 			if !gap {
 				b.WriteByte(' ')
 			}
@@ -38,8 +38,9 @@ func DisplayName(name string) string {
 	return b.String()
 }
 
-// IsolateBidi returns a name or another text as it stands in a sentence: one in Arabic or Hebrew
-// does not turn what is written around it, and none can do so on purpose (UAX 9, 2.4).
+// IsolateBidi prepares a name or other text for embedding in a sentence. Arabic or Hebrew text is
+// isolated so that it does not reorder the surrounding words, and control characters that would do
+// so on purpose are removed (UAX 9, 2.4).
 func IsolateBidi(text string) string {
 	if isPrintableASCII(text) {
 		return text
@@ -58,7 +59,8 @@ func IsolateBidi(text string) string {
 	return "\u2068" + text + "\u2069"
 }
 
-// isBidiControl reports whether a mark changes the direction of what stands behind it (UAX 9).
+// isBidiControl reports whether r changes the writing direction of the text that follows it (UAX
+// 9).
 func isBidiControl(r rune) bool {
 	return '\u202a' <= r && r <= '\u202e' || '\u2066' <= r && r <= '\u2069'
 }

@@ -8,14 +8,15 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// Query is what somebody looks for: words, in any order, each of which is somewhere in
-// the name. The zero value is in no name.
+// Query is a parsed search query. A name matches if it contains all words of the query, in any
+// order. The zero value matches no name.
 type Query struct{ words []queryWord }
 
-// queryWord is one word, and as a German without umlauts on the keys writes it.
+// queryWord is one word of a query, in folded form and with umlauts expanded to two letters, as
+// Germans type them on a keyboard without umlauts.
 type queryWord struct{ folded, expanded string }
 
-// ParseQuery reads what somebody typed to find a name.
+// ParseQuery parses the text that a user typed to find a name.
 func ParseQuery(typed string) Query {
 	var w Query
 	expanded := splitQuery(expandUmlauts(typed))
@@ -25,8 +26,9 @@ func ParseQuery(typed string) Query {
 	return w
 }
 
-// splitQuery folds what was typed, and parts it. Stars and quotation marks, which people bring
-// from other searches ("*.jpg"), are looked for only when there is nothing else.
+// splitQuery folds the typed text and splits it into words. Users bring asterisks and quotation
+// marks from other search tools ("*.jpg"), so these are searched for only if the query has nothing
+// else.
 func splitQuery(typed string) []string {
 	typed = Fold(typed)
 	words := strings.FieldsFunc(typed, func(r rune) bool { return unicode.IsSpace(r) || r == '*' || r == '"' })
@@ -36,15 +38,15 @@ func splitQuery(typed string) []string {
 	return words
 }
 
-// IsEmpty reports whether nothing is looked for.
+// IsEmpty reports whether the query has no words.
 func (w Query) IsEmpty() bool { return len(w.words) == 0 }
 
-// Matches reports whether a name has it.
+// Matches reports whether name matches the query.
 func (w Query) Matches(name string) bool {
 	return w.MatchesForms(SearchForms(name))
 }
 
-// MatchesForms is In for a name whose Forms are known.
+// MatchesForms is like [Query.Matches] for a name whose [SearchForms] are already known.
 func (w Query) MatchesForms(folded, expanded string) bool {
 	for _, x := range w.words {
 		if !strings.Contains(folded, x.folded) && !strings.Contains(folded, x.expanded) && !strings.Contains(expanded, x.folded) {
@@ -54,7 +56,8 @@ func (w Query) MatchesForms(folded, expanded string) bool {
 	return !w.IsEmpty()
 }
 
-// RequiredSubstring returns bytes that every name which has it has in one of its Forms: as many as it knows, perhaps none.
+// RequiredSubstring returns bytes that every matching name contains in one of its [SearchForms]. It
+// returns the longest such sequence that it can determine, which may be empty.
 func (w Query) RequiredSubstring() (longest string) {
 	for _, x := range w.words {
 		for _, part := range x.commonAffixes() {
@@ -66,7 +69,7 @@ func (w Query) RequiredSubstring() (longest string) {
 	return longest
 }
 
-// commonAffixes returns how both spellings begin, and how they end.
+// commonAffixes returns the common prefix and the common suffix of the word's two spellings.
 func (x queryWord) commonAffixes() [2]string {
 	a, b, head, tail := x.folded, x.expanded, 0, 0
 	for head < min(len(a), len(b)) && a[head] == b[head] {
@@ -78,7 +81,8 @@ func (x queryWord) commonAffixes() [2]string {
 	return [2]string{a[:head], a[len(a)-tail:]}
 }
 
-// MayMatch reports whether some names may have it, given whether a word may be in one of their Forms.
+// MayMatch reports whether any name in a set may match the query. The function has reports whether
+// a word may occur in the [SearchForms] of one of those names.
 func (w Query) MayMatch(has func(word string) bool) bool {
 	for _, x := range w.words {
 		if !has(x.folded) && (x.expanded == x.folded || !has(x.expanded)) {
@@ -88,7 +92,8 @@ func (w Query) MayMatch(has func(word string) bool) bool {
 	return true
 }
 
-// SearchForms returns the texts in which In looks for words: the name folded, and that with umlauts as two letters.
+// SearchForms returns the strings in which [Query.Matches] looks for words: the folded name, and
+// the folded name with umlauts expanded to two letters.
 func SearchForms(name string) (folded, expanded string) {
 	folded = Fold(name)
 	if isPrintableASCII(name) {
@@ -100,11 +105,12 @@ func SearchForms(name string) (folded, expanded string) {
 	return folded, Fold(expanded)
 }
 
-// FormsVersion names the rules of Forms: what was stored under others must be made again.
+// FormsVersion identifies the rules that [SearchForms] applies. Forms that were stored under
+// another version must be computed again.
 func FormsVersion() string { return "1, Unicode " + unicode.Version + " and " + norm.Version }
 
-// Fold returns the form in which a name is searched: small letters without accents, of
-// one width, ß as ss. It is not for comparing names that must be different.
+// Fold returns the form in which a name is searched: lower case, without accents, of normal width,
+// and with ß as ss. It must not be used to compare names that have to stay distinct.
 func Fold(name string) string {
 	if isPrintableASCII(name) {
 		return strings.ToLower(name)
@@ -126,8 +132,9 @@ func Fold(name string) string {
 	return b.String()
 }
 
-// isDroppableAccent reports whether a mark can be left out of a letter. Those that write vowels of
-// their own, as in India and Thailand, cannot (Unicode 15, chapter 4.3, combining classes).
+// isDroppableAccent reports whether r is a combining mark that can be dropped from its letter.
+// Marks that write vowels, as in Indic scripts and Thai, cannot be dropped (Unicode 15, chapter
+// 4.3, combining classes).
 func isDroppableAccent(r rune) bool {
 	if !unicode.Is(unicode.Mn, r) {
 		return false
@@ -136,8 +143,8 @@ func isDroppableAccent(r rune) bool {
 	return c == 1 || 10 <= c && c <= 35 || c >= 200
 }
 
-// asciiEquivalent returns how letters are typed that Unicode does not divide into one of a to z
-// and its accent.
+// asciiEquivalent returns what people type for a character that Unicode does not decompose into a
+// letter from a to z and an accent.
 func asciiEquivalent(r rune) (string, bool) {
 	switch r {
 	case 'ß':

@@ -1,8 +1,9 @@
-// Package collation has the one set of rules by which names are sorted, searched and
-// shown, whatever letters they are written in: Photo 2 before Photo 10, Äpfel beside
-// Apfel, Müller found by "muller", and no name that hides how it ends.
+// Package collation defines how names in any script are sorted, searched and displayed. "Photo 2"
+// sorts before "Photo 10", "Äpfel" sorts next to "Apfel", a search for "muller" finds "Müller", and
+// a name cannot disguise its file extension.
 //
-// Which names count as equal in a folder is another question; package catalog answers it.
+// The package does not decide which names count as equal within a folder. Package catalog does
+// that.
 package collation
 
 import (
@@ -15,11 +16,11 @@ import (
 	"golang.org/x/text/language"
 )
 
-// Sort sorts things by their names. Each name is looked at once, so that a hundred
-// thousand are sorted quickly; equal names keep their order.
+// Sort sorts list by the names of its elements. It computes each sort key once, so that a hundred
+// thousand elements are sorted quickly. The sort is stable.
 func Sort[T any](list []T, name func(T) string) {
 	type keyed struct {
-		from, to int // its part of the arena
+		from, to int // range of the sort key in arena
 		item     T
 	}
 	var arena []byte
@@ -37,15 +38,16 @@ func Sort[T any](list []T, name func(T) string) {
 	}
 }
 
-// Compare orders two names, as Sort does.
+// Compare compares two names in the order that [Sort] uses.
 func Compare(a, b string) int { return bytes.Compare(AppendSortKey(nil, a), AppendSortKey(nil, b)) }
 
-// AppendSortKey appends the sort key of a name: keys in the order of their bytes are names
-// in the order of people. They are for one run of the program, and not to be stored.
+// AppendSortKey appends the sort key of a name to key. Comparing keys bytewise gives the order that
+// people expect of the names. Keys are valid only for one run of the program and must not be
+// stored.
 //
-// A key is that of the Unicode collation algorithm (UTS 10), in which each number stands
-// for its value: the numbers of collate.Numeric have 0 behind 10. The dot of an ending comes
-// before all else: "image.jpg", then "image (2).jpg".
+// A key follows the Unicode Collation Algorithm (UTS 10), except that each number sorts by its
+// value. [collate.Numeric] is not used because it sorts 0 after 10. The dot of a file extension
+// sorts before everything else, so "image.jpg" precedes "image (2).jpg".
 func AppendSortKey(key []byte, name string) []byte {
 	if isPrintableASCII(name) {
 		return asciiTable().appendKey(key, name)
@@ -53,10 +55,11 @@ func AppendSortKey(key []byte, name string) []byte {
 	return appendUnicodeKey(key, name)
 }
 
-// extensionDotWeight is the weight of a dot that no digit follows: the least there is.
+// extensionDotWeight is the weight of a dot that is not followed by a digit. It is the lowest
+// possible weight.
 const extensionDotWeight = "\x00\x01"
 
-// appendUnicodeKey has the collator make the key, and puts its numbers right.
+// appendUnicodeKey appends the collator's key for name, rewritten so that numbers sort by value.
 func appendUnicodeKey(key []byte, name string) []byte {
 	c := collatorPool.Get().(*collator)
 	defer collatorPool.Put(c)
@@ -84,8 +87,8 @@ func appendUnicodeKey(key []byte, name string) []byte {
 	}
 }
 
-// nextPrimaryWeight is the weight of the next letter in a key of the collator: two bytes, or three when
-// the first is above 0x7f; none when only accents and cases follow.
+// nextPrimaryWeight returns the next primary weight in a collator key. A weight has two bytes, or
+// three if the first is above 0x7f. The result is nil when only accent and case weights remain.
 func nextPrimaryWeight(key []byte) []byte {
 	switch {
 	case len(key) < 2 || key[0] == 0 && key[1] == 0:
@@ -96,7 +99,7 @@ func nextPrimaryWeight(key []byte) []byte {
 	return key[:2]
 }
 
-// collatorPool holds those that are not in use: one cannot be used by two at once.
+// collatorPool holds idle collators. A collator is not safe for concurrent use.
 var collatorPool = sync.Pool{New: func() any { return &collator{Collator: collate.New(language.Und)} }}
 
 type collator struct {
@@ -104,12 +107,12 @@ type collator struct {
 	buf collate.Buffer
 }
 
-// asciiWeights is the letters of ASCII as the collator weighs them, for names that need no more:
-// twenty times as quick.
+// asciiWeights caches the collator's weights of the printable ASCII characters. For names that
+// contain nothing else, it is twenty times faster than the collator.
 type asciiWeights struct {
-	primary    [128][2]byte // what letter it is
-	tertiary   [128]byte    // small or large
-	zeroWeight uint16       // the weight of 0; those of 1 to 9 follow
+	primary    [128][2]byte // identifies the letter
+	tertiary   [128]byte    // lower or upper case
+	zeroWeight uint16       // weight of '0'; those of '1' to '9' follow it
 }
 
 var asciiTable = sync.OnceValue(func() *asciiWeights {
@@ -117,7 +120,8 @@ var asciiTable = sync.OnceValue(func() *asciiWeights {
 	var buf collate.Buffer
 	t := &asciiWeights{}
 	for r := ' '; r < 0x7f; r++ {
-		// Two bytes say which letter it is, then come 0 0, its accent, 0 0, and its case.
+		// The key consists of a two-byte primary weight, 0 0, the accent weight, 0 0, and the case
+		// weight.
 		k := c.KeyFromString(&buf, string(r))
 		t.primary[r], t.tertiary[r] = [2]byte(k), k[len(k)-1]
 	}
@@ -134,7 +138,8 @@ func isPrintableASCII(name string) bool {
 	return true
 }
 
-// digitValue returns the value of a weight that is one of a digit's, in whatever script.
+// digitValue returns the value of the digit, in any script, that has the given weight. It returns
+// false if the weight is not that of a digit.
 func (t *asciiWeights) digitValue(weight []byte) (byte, bool) {
 	if len(weight) != 2 {
 		return 0, false
@@ -143,8 +148,8 @@ func (t *asciiWeights) digitValue(weight []byte) (byte, bool) {
 	return byte(d), 0 <= d && d <= 9
 }
 
-// appendNumber appends a number, so that longer ones are greater: a mark, how many digits
-// it has, and them. No byte but the mark's can be 0.
+// appendNumber appends a number so that longer numbers sort later: a marker, the digit count, and
+// the digits. Only the marker can contain a zero byte.
 func (t *asciiWeights) appendNumber(key, digits []byte) []byte {
 	digits = bytes.TrimLeft(digits, "\x00")
 	key = append(key, byte(t.zeroWeight>>8), byte(t.zeroWeight), byte(min(len(digits), 250)+1))

@@ -6,11 +6,11 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// The tables of whole alphabets. Where a country says how passports and signs are
-// written, that holds; else what people use.
+// Transliteration tables for whole alphabets. They follow a country's official rules for passports
+// and road signs where such rules exist, and common usage otherwise.
 var (
-	// overrideTable are what unidecode writes otherwise than people do: Icelandic, Azerbaijani,
-	// Georgian (2002), and Armenian without the apostrophes.
+	// overrideTable covers the letters for which unidecode differs from common usage: Icelandic,
+	// Azerbaijani, Georgian (2002 system), and Armenian without apostrophes.
 	overrideTable = parseTable(`ə a þ th ð d đ d œ oe æ ae ŋ ng
 		ა a ბ b გ g დ d ე e ვ v ზ z თ t ი i კ k ლ l მ m ნ n ო o პ p ჟ zh რ r ს s ტ t უ u ფ p ქ k ღ gh ყ q
 		შ sh ჩ ch ც ts ძ dz წ ts ჭ ch ხ kh ჯ j ჰ h
@@ -21,10 +21,10 @@ var (
 		ъ - ы y ь - э e ю yu я ya ё e ў u і i ї yi є ye ґ g ә a ғ g қ k ң n ө o ұ u ү u һ h җ j ѓ gj ќ kj ѕ dz ђ dj ј j љ lj њ nj ћ c џ dz`
 
 	russianTable    = parseTable(`ий$ y ый$ y ия$ ia` + commonCyrillicPairs)
-	ukrainianTable  = parseTable(`зг zgh ^є ye ^ї yi ^й y ^ю yu ^я ya г h и y є ie ї i й i ю iu я ia` + commonCyrillicPairs) // 2010
+	ukrainianTable  = parseTable(`зг zgh ^є ye ^ї yi ^й y ^ю yu ^я ya г h и y є ie ї i й i ю iu я ia` + commonCyrillicPairs) // 2010 system
 	belarusianTable = parseTable(`г h` + commonCyrillicPairs)
 	bulgarianTable  = parseTable(`ия$ ia щ sht ъ a ь y х h` + commonCyrillicPairs)
-	serbianTable    = parseTable(`ж z х h ц c ч c ш s` + commonCyrillicPairs) // as it is typed without its accents
+	serbianTable    = parseTable(`ж z х h ц c ч c ш s` + commonCyrillicPairs) // as typed without diacritics
 	macedonianTable = parseTable(`х h ц c џ dj` + commonCyrillicPairs)
 
 	greekTable = parseTable(`ου ou αυ aV ευ eV ηυ iV ^μπ b γγ ng γξ nx γχ nch α a β v γ g δ d ε e ζ z η i θ th ι i κ k λ l μ m ν n ξ x
@@ -32,7 +32,8 @@ var (
 	greekDiphthongTable = parseTable(`Vth fth Vk fk Vx fx Vp fp Vs fs Vt ft Vf f Vch fch V v`)
 )
 
-// cyrillicTableFor tells the language by letters that the others do not have.
+// cyrillicTableFor picks the table for a Cyrillic name. It identifies the language by letters that
+// the other languages lack.
 func cyrillicTableFor(name string) *strings.Replacer {
 	has := func(letters string) bool { return strings.ContainsAny(name, letters) }
 	switch {
@@ -41,7 +42,7 @@ func cyrillicTableFor(name string) *strings.Replacer {
 	case has("ђјљњћџ"):
 		return serbianTable
 	case has("әғқңөұүһ"):
-		return russianTable // Kazakh and its neighbours
+		return russianTable // Kazakh and neighbouring languages
 	case has("єїґ"):
 		return ukrainianTable
 	case has("ў"), has("і") && has("ыэё"):
@@ -54,7 +55,8 @@ func cyrillicTableFor(name string) *strings.Replacer {
 	return russianTable
 }
 
-// hasBulgarianHardSign finds the hard sign where only Bulgarian has it, as a vowel.
+// hasBulgarianHardSign reports whether name has a hard sign in a position where only Bulgarian uses
+// it, as a vowel.
 func hasBulgarianHardSign(name string) bool {
 	for i, r := range name {
 		if next := name[i+len(string(r)):]; r == 'ъ' && len(next) > 1 && !strings.ContainsAny(next[:2], "еёюя ") {
@@ -65,6 +67,6 @@ func hasBulgarianHardSign(name string) bool {
 }
 
 func romanizeGreek(word string) string {
-	word = strings.ReplaceAll(norm.NFD.String(word), "\u0301", "") // what parts two vowels stays
+	word = strings.ReplaceAll(norm.NFD.String(word), "\u0301", "") // drop accents, but keep the diaeresis that separates two vowels
 	return greekDiphthongTable.Replace(greekTable.Replace("^" + word))
 }

@@ -13,7 +13,8 @@ import (
 //go:embed readings.txt
 var pronunciationsText string
 
-// pronunciations are words whose letters do not tell how they are said, by language.
+// pronunciations holds the pronunciation of words whose spelling does not reveal it. The key is the
+// language code, a space and the word.
 var pronunciations = sync.OnceValue(func() map[string]string {
 	known := map[string]string{}
 	for line := range strings.Lines(pronunciationsText) {
@@ -28,9 +29,10 @@ var pronunciations = sync.OnceValue(func() map[string]string {
 
 func lookupPronunciation(lang, word string) string { return pronunciations()[lang+" "+word] }
 
-// longestKnownPrefix finds the longest word that a text begins with.
+// longestKnownPrefix returns the longest dictionary word that text starts with, and its
+// pronunciation.
 func longestKnownPrefix(lang, text string) (word, romanized string) {
-	const maxWordLen = 4 // letters
+	const maxWordLen = 4 // in characters
 	end := 0
 	for n := 0; n < maxWordLen && end < len(text); n++ {
 		_, size := utf8.DecodeRuneInString(text[end:])
@@ -46,7 +48,8 @@ func isKana(r rune) bool {
 	return r >= 0x3040 && unicode.In(r, unicode.Hiragana, unicode.Katakana) || r == 'ー'
 }
 
-// isJapanese tells by kana, or by a name of two letters or more that people there bear.
+// isJapanese reports whether name contains kana, or a known Japanese name of two or more Han
+// characters.
 func isJapanese(name string) bool {
 	for i, r := range name {
 		if isKana(r) {
@@ -62,7 +65,7 @@ func isJapanese(name string) bool {
 	return false
 }
 
-// romanizeChinese reads by the sounds of Mandarin, in one word.
+// romanizeChinese romanizes text by its Mandarin pronunciation, as a single word.
 func romanizeChinese(text string) string {
 	var b strings.Builder
 	for text != "" {
@@ -79,12 +82,13 @@ func romanizeChinese(text string) string {
 }
 
 const (
-	minHiraganaWordLen = 3 // fewer may belong to the word before them
+	minHiraganaWordLen = 3 // a shorter run may be the ending of the preceding word
 	minKatakanaWordLen = 2
 )
 
-// romanizeJapanese reads kana, and Han that is known. Who does not know how the rest is said
-// says nothing for it, and keeps what is a word of its own.
+// romanizeJapanese romanizes kana and the Han words that are in the dictionary. Han characters with
+// an unknown pronunciation are dropped. In that case, a run of kana is kept only if it is long
+// enough to be a word of its own.
 func romanizeJapanese(text string) string {
 	var words []string
 	allKnown := true
@@ -118,7 +122,7 @@ func romanizeJapanese(text string) string {
 	return strings.Join(words, " ")
 }
 
-// kanaTable is Hepburn's system, as in passports.
+// kanaTable implements Hepburn romanization as used in passports.
 var kanaTable = func() *strings.Replacer {
 	var pairs strings.Builder
 	for _, row := range strings.Fields("きky ぎgy しsh じj ちch ぢj にny ひhy びby ぴpy みmy りry") {
@@ -132,12 +136,12 @@ var kanaTable = func() *strings.Replacer {
 		ぁ a ぃ i ぅ u ぇ e ぉ o ゃ ya ゅ yu ょ yo ゎ wa ヶ ga ー - `)
 }()
 
-// kanaFixupTable are long vowels, which are written once, and a consonant that is said twice.
+// kanaFixupTable shortens long vowels to one letter and doubles the consonant after a small tsu.
 var kanaFixupTable = parseTable(`oue oue ou o oo o uu u っch tch っsh ssh っts tts っk kk っs ss っt tt っp pp っc cc っb bb っd dd っg gg っj jj っz zz っf ff っh hh っr rr っ -`)
 
 func romanizeKana(text string) string {
 	text = strings.Map(func(r rune) rune {
-		if r >= 'ァ' && r <= 'ヴ' { // the same signs stand in the same order
+		if r >= 'ァ' && r <= 'ヴ' { // katakana and hiragana are encoded in the same order
 			return r - 'ァ' + 'ぁ'
 		}
 		return r

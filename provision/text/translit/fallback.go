@@ -5,15 +5,16 @@ import (
 	"strings"
 )
 
-// FallbackWords are two short words that people can say and type, for a name that has no letters: the
-// same ones for the same name, at every box and for ever.
+// FallbackWords returns two short words that are easy to say and type, for a name that has no
+// usable letters. The same name gives the same words on every box and in every release.
 func FallbackWords(name string) []string {
 	sum := sha256.Sum256([]byte("redhen short name\x00" + normalize(strings.TrimSpace(name))))
 	firstWords, secondWords := strings.Fields(fallbackFirstWords), strings.Fields(fallbackSecondWords)
 	return []string{firstWords[int(sum[0])%len(firstWords)], secondWords[int(sum[1])%len(secondWords)]}
 }
 
-// 64 words each, so that a byte favours none. They are part of addresses: never change them.
+// Each list has 64 words, so that a hash byte selects among them without bias. The words are part
+// of addresses and must never change.
 const (
 	fallbackFirstWords = `amber apple april autumn barn berry birch blue brave bright bronze calm cedar cherry clear clever
 		cloud clover copper coral cosy crisp daisy dawn early east fern field forest fresh friendly garden

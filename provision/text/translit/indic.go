@@ -6,17 +6,17 @@ import (
 	"unicode"
 )
 
-// The scripts of India follow one plan: each has a block of 128 letters in the same order,
-// Devanagari first and Malayalam last.
+// The Indic scripts share one layout in Unicode: each has a block of 128 characters in the same
+// order. Devanagari is the first block and Malayalam the last.
 const (
 	indicRangeStart     = 0x0900
 	indicRangeEnd       = 0x0d80
-	silentFinalVowelEnd = 0x0b00 // up to here the last a of a word is not said
+	silentFinalVowelEnd = 0x0b00 // scripts below this code point do not pronounce a word's final a
 	viramaOffset        = 0x4d
 	nuktaOffset         = 0x3c
 )
 
-// Places in a block: vowels that stand alone, consonants, and signs of vowels.
+// Romanizations by offset within a block, for independent vowels, consonants and vowel signs.
 var (
 	indicVowels     = parseOffsetTable(`05 a 06 a 07 i 08 i 09 u 0a u 0b ri 0d e 0e e 0f e 10 ai 11 o 12 o 13 o 14 au 60 ri`)
 	indicConsonants = parseOffsetTable(`15 k 16 kh 17 g 18 gh 19 ng 1a ch 1b chh 1c j 1d jh 1e n 1f t 20 th 21 d 22 dh 23 n 24 t 25 th 26 d 27 dh 28 n 29 n
@@ -24,6 +24,8 @@ var (
 	indicVowelSigns = parseOffsetTable(`3e a 3f i 40 i 41 u 42 u 43 ri 45 e 46 e 47 e 48 ai 49 o 4a o 4b o 4c au 57 -`)
 )
 
+// parseOffsetTable parses pairs of a hexadecimal offset and its romanization. A "-" stands for the
+// empty string.
 func parseOffsetTable(pairs string) map[rune]string {
 	list := strings.Fields(pairs)
 	m := map[rune]string{}
@@ -34,7 +36,7 @@ func parseOffsetTable(pairs string) map[rune]string {
 	return m
 }
 
-// phoneme is a consonant or a vowel; the inherent a of a consonant may go unsaid.
+// phoneme is a consonant or a vowel. The inherent a of a consonant may be silent.
 type phoneme struct {
 	text                string
 	isVowel, isInherent bool
@@ -61,14 +63,14 @@ func romanizeIndic(word string) string {
 			*last() = phoneme{indicVowelSigns[offset], true, false}
 		case len(list) > 0 && last().isVowel && (offset == 0x01 || offset == 0x02 || offset == 0x70):
 			*last() = phoneme{last().text + nasalSuffix(r), true, false}
-		case offset >= 0x7a && r >= 0x0d00: // the ends of words in Malayalam
+		case offset >= 0x7a && r >= 0x0d00: // word-final consonants in Malayalam
 			add(phoneme{[]string{"n", "n", "r", "l", "l", "k"}[offset-0x7a], false, false})
 		}
 	}
 	return joinPhonemes(list, unicode.Is(unicode.Tamil, firstRune(word)) || firstRune(word) >= silentFinalVowelEnd)
 }
 
-// nasalSuffix is how a vowel ends that goes through the nose.
+// nasalSuffix returns the letters that end a nasalized vowel.
 func nasalSuffix(r rune) string {
 	if unicode.Is(unicode.Bengali, r) && r&0x7f == 0x02 {
 		return "ng"
@@ -83,13 +85,14 @@ func firstRune(s string) rune {
 	return 0
 }
 
-// applyNukta is a consonant with a dot below it.
+// applyNukta returns the romanization of consonant c when it has a nukta (a dot below).
 func applyNukta(c string) string {
 	return strings.NewReplacer("jh", "zh", "j", "z", "ph", "f", "dh", "rh", "d", "r", "y", "y", "k", "q").Replace(c)
 }
 
-// joinPhonemes joins sounds without the inherent a that nobody says, from the end on: the last one,
-// and one between two syllables; unless two consonants would be left that stand together.
+// joinPhonemes joins phonemes and, unless keepAll is set, drops silent inherent vowels. Working
+// backwards, it drops the final inherent a and any inherent a between two syllables, unless that
+// would leave a consonant cluster.
 func joinPhonemes(list []phoneme, keepAll bool) string {
 	for i := len(list) - 1; i >= 2 && !keepAll; i-- {
 		before := list[i-2].isVowel && !list[i-1].isVowel

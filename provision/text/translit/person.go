@@ -6,9 +6,9 @@ import (
 	"unicode/utf8"
 )
 
-// PersonWords are the words of a person's name. The family name of 王小明 and 김민준, which stands
-// before the other without a space, is a word of its own; what a hyphen joins stays together,
-// with it.
+// PersonWords returns the transliterated words of a person's name. In names such as 王小明 and 김민준,
+// the family name precedes the given name without a space, and becomes a separate word. Hyphenated
+// parts stay one word and keep the hyphen.
 func PersonWords(name string) (words []string) {
 	name = normalize(name)
 	t := newRomanizer(name)
@@ -29,11 +29,12 @@ func PersonWords(name string) (words []string) {
 	return words
 }
 
-// maxLoginBytes is how long a login name may be, in bytes.
+// maxLoginBytes is the maximum length of a login name in bytes.
 const maxLoginBytes = 32
 
-// LoginName makes a login name of the name of a person: "Zoë Müller" gives zoe.muller. A name that
-// nobody here can write out gets a short one, always the same; an empty name gets "".
+// LoginName derives a login name from a person's name. For example, "Zoë Müller" gives
+// "zoe.muller". A name that cannot be transliterated gets its [FallbackWords], which are always the
+// same for that name. An empty name gives "".
 func LoginName(person string) string {
 	if len(OriginalWords(person)) == 0 {
 		return ""
@@ -49,7 +50,7 @@ func LoginName(person string) string {
 	return strings.Trim(name[:min(len(name), maxLoginBytes)], ".-_")
 }
 
-// splitFamilyName finds a family name that begins a word, and says how it is written out.
+// splitFamilyName returns the family name that word starts with, if any, and its transliteration.
 func (t romanizer) splitFamilyName(word string) (family string, romanized []string) {
 	switch {
 	case isAllInScript(unicode.Hangul, word):
@@ -66,7 +67,8 @@ func isAllInScript(script *unicode.RangeTable, word string) bool {
 	return !strings.ContainsFunc(word, func(r rune) bool { return !unicode.Is(script, r) })
 }
 
-// koreanFamilyName is the first syllable of a name.
+// koreanFamilyName returns the first syllable of a name. It returns "" if the word has more than
+// four syllables.
 func koreanFamilyName(word string) string {
 	if utf8.RuneCountInString(word) > 4 {
 		return ""
@@ -75,7 +77,8 @@ func koreanFamilyName(word string) string {
 	return word[:size]
 }
 
-// chineseFamilyName is the first sign, or the first two of some old names.
+// chineseFamilyName returns the first character of a name, or the first two for some traditional
+// compound surnames.
 func chineseFamilyName(word string) string {
 	const charBytes = len("王")
 	switch n := utf8.RuneCountInString(word); {
@@ -87,16 +90,18 @@ func chineseFamilyName(word string) string {
 	return word[:charBytes]
 }
 
-// umlautReplacer are letters that some write with a second one where others leave the dots out.
+// umlautReplacer expands the letters that some people write as two letters, while others just drop
+// the diacritic.
 var umlautReplacer = strings.NewReplacer("ä", "ae", "ö", "oe", "ü", "ue", "ø", "oe", "å", "aa")
 
-// ExpandedUmlautWords is Words in the other usual way: Müller is mueller.
+// ExpandedUmlautWords is like [ASCIIWords], but uses the other common spelling of umlauts: "Müller"
+// gives "mueller".
 func ExpandedUmlautWords(name string) []string {
 	return ASCIIWords(umlautReplacer.Replace(normalize(name)))
 }
 
-// OriginalWords are the words of a name as they are written, in lower case, whatever their script;
-// of one without letters, what stands there.
+// OriginalWords returns the words of a name in lower case and in their original script. For a name
+// without letters, it returns the characters that the name does have.
 func OriginalWords(name string) []string {
 	name = normalize(name)
 	if words := splitWords(name); len(words) > 0 {

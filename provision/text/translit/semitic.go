@@ -6,8 +6,9 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// Hebrew and Arabic leave most vowels out. Names that many people bear, and some words of
-// addresses, are known by heart; in others a consonant that could not be said gets an a.
+// semiticTable transliterates Hebrew and Arabic letters. Both scripts omit most vowels. Common
+// names and some words used in addresses therefore come from the dictionary. In all remaining
+// words, an a is inserted after a consonant that could not be pronounced otherwise.
 var semiticTable = parseTable(`^ال al ^וו v ^ב b ^ו v ^י y ^א a ^ע a ^ה h ^و w ^ي y ^ی y ^ع a ה$ a ית$ it
 		א a ב v ג g ד d ה h ו o ז z ח h ט t י i כ k ך kh ל l מ m ם m נ n ן n ס s ע a פ p ף f צ ts ץ ts ק k ר r ש sh ת t
 		ا a أ a إ i آ a ٱ a ء - ب b ت t ث th ج j ح h خ kh د d ذ dh ر r ز z س s ش sh ص s ض d ط t ظ z ع a غ gh ف f ق q
@@ -25,7 +26,8 @@ func romanizeSemitic(word string) string {
 	return insertVowels(semiticTable.Replace("^" + word + "$"))
 }
 
-// stripMarks drops vowel signs and other marks, and writes Persian letters as Arabic ones.
+// stripMarks removes vowel signs and other combining marks, and replaces Persian letters with their
+// Arabic equivalents.
 func stripMarks(word string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
@@ -40,10 +42,10 @@ func stripMarks(word string) string {
 	}, word)
 }
 
-// insertVowels puts an a between consonants, unless the first of them ends a syllable.
+// insertVowels inserts an a between two consonants, unless the first one ends a syllable.
 func insertVowels(s string) string {
 	var b strings.Builder
-	startsSyllable := false // the last sound begins a syllable
+	startsSyllable := false // the previous sound starts a syllable
 	for _, c := range splitSounds(s) {
 		vowel := strings.Contains("aeiou", c)
 		if startsSyllable && !vowel {
@@ -57,7 +59,7 @@ func insertVowels(s string) string {
 
 func endsInVowel(s string) bool { return s != "" && strings.ContainsAny(s[len(s)-1:], "aeiou") }
 
-// splitSounds cuts letters into sounds: sh, th, kh, gh, ch, zh, dh and ts are one each.
+// splitSounds splits s into sounds. Each of sh, th, kh, gh, ch, zh, dh and ts is a single sound.
 func splitSounds(s string) (list []string) {
 	for _, r := range s {
 		c, last := string(r), ""

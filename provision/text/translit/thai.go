@@ -2,18 +2,19 @@ package translit
 
 import "strings"
 
-// Thai is written out by the royal system (RTGS, 1999). Without a dictionary some syllables
-// come out otherwise than they are said.
+// Thai is transliterated with the Royal Thai General System (RTGS, 1999). There is no dictionary,
+// so some syllables differ from their real pronunciation.
 
 const (
-	thaiVowelSigns    = "ะัาำิีึืุู็" // vowels above, below and behind a consonant
-	thaiLeadingVowels = "เแโใไ"       // those in front of it
+	thaiVowelSigns    = "ะัาำิีึืุู็" // vowels written above, below or after a consonant
+	thaiLeadingVowels = "เแโใไ"       // vowels written before a consonant
 	thaiToneMarks     = "่้๊๋"
 )
 
 func isThaiConsonant(r rune) bool { return r >= 'ก' && r <= 'ฮ' && r != 'ฤ' && r != 'ฦ' }
 
-// thaiConsonantSounds are a consonant at the beginning of a syllable, and at its end.
+// thaiConsonantSounds returns the romanization of a consonant at the start and at the end of a
+// syllable.
 func thaiConsonantSounds(r rune) (begin, end string) {
 	for _, row := range strings.Fields(`กkk ขฃคฅฆkhk งngng จcht ฉชฌcht ซst ญyn ฎดdt ฏตtt ฐฑฒถทธtht ณนnn บbp ปpp ผphp ฝfp พภphp ฟfp มmm
 		ยyi รrn ลฬln วwo ศษสst หhh ฮhh อ`) {
@@ -33,7 +34,7 @@ func thaiConsonantSounds(r rune) (begin, end string) {
 	return "", ""
 }
 
-// thaiParser is a word that is read from its beginning on.
+// thaiParser romanizes a Thai word from left to right.
 type thaiParser struct {
 	rest []rune
 	out  strings.Builder
@@ -47,9 +48,9 @@ func romanizeThai(word string) string {
 		}
 		return r
 	}, word)
-	word = strings.ReplaceAll(word, "\u0e4d\u0e32", "\u0e33") // am, which clean has taken apart
+	word = strings.ReplaceAll(word, "\u0e4d\u0e32", "\u0e33") // recompose the vowel am, which normalize decomposed
 	for _, r := range word {
-		if r == '์' { // silences what stands below it
+		if r == '์' { // this mark silences the letter below it
 			for n := len(w.rest); n > 0; n = len(w.rest) {
 				last := w.rest[n-1]
 				if w.rest = w.rest[:n-1]; isThaiConsonant(last) {
@@ -66,6 +67,7 @@ func romanizeThai(word string) string {
 	return w.out.String()
 }
 
+// peek returns the i-th unread character, or 0 if there is none.
 func (w *thaiParser) peek(i int) rune {
 	if i < len(w.rest) {
 		return w.rest[i]
@@ -73,11 +75,12 @@ func (w *thaiParser) peek(i int) rune {
 	return 0
 }
 
+// peekIn reports whether the i-th unread character is in set.
 func (w *thaiParser) peekIn(i int, set string) bool {
 	return w.peek(i) != 0 && strings.ContainsRune(set, w.peek(i))
 }
 
-// consume goes on when these letters come next.
+// consume advances past the given letters if they come next, and reports whether it did.
 func (w *thaiParser) consume(letters string) bool {
 	for i, r := range []rune(letters) {
 		if w.peek(i) != r {
@@ -88,7 +91,7 @@ func (w *thaiParser) consume(letters string) bool {
 	return true
 }
 
-// atFinalConsonant reports whether the next letter is a consonant that ends a syllable.
+// atFinalConsonant reports whether the next character is a consonant that ends a syllable.
 func (w *thaiParser) atFinalConsonant() bool {
 	return isThaiConsonant(w.peek(0)) && w.peek(0) != 'อ' && !w.peekIn(1, thaiVowelSigns) && !(w.peek(1) == 'อ' && !w.peekIn(2, thaiVowelSigns))
 }
@@ -121,7 +124,7 @@ func (w *thaiParser) parseSyllable() {
 	}
 }
 
-// parseOnset reads the one or two consonants before the vowel.
+// parseOnset parses the one or two consonants that precede the vowel sound.
 func (w *thaiParser) parseOnset(hasLeadingVowel bool) {
 	r := w.peek(0)
 	w.rest = w.rest[1:]
@@ -129,7 +132,7 @@ func (w *thaiParser) parseOnset(hasLeadingVowel bool) {
 	vowelNext := w.peekIn(1, thaiVowelSigns)
 	switch {
 	case r == 'ห' && w.peekIn(0, "งญนมยรลว") && (hasLeadingVowel || vowelNext):
-		begin = "" // it only changes the tone
+		begin = "" // this consonant only changes the tone
 	case strings.ContainsRune("กขคตปผพ", r) && (w.peekIn(0, "รล") && (hasLeadingVowel || vowelNext) || w.peek(0) == 'ว' && vowelNext):
 		w.out.WriteString(begin)
 	default:
@@ -141,7 +144,8 @@ func (w *thaiParser) parseOnset(hasLeadingVowel bool) {
 	w.out.WriteString(second)
 }
 
-// parseVowel reads what is written around the consonant; open: a consonant may follow.
+// parseVowel parses the vowel that is written around the consonant. The result open reports whether
+// a final consonant may follow.
 func (w *thaiParser) parseVowel(leading rune) (romanized string, open bool) {
 	spellings := map[rune]string{
 		'เ': "ียะ=ia ีย=ia ือ=uea อะ=oe อ=oe ิ=oe ย=oei าะ=o า=ao ็=e ะ=e =e",

@@ -1,5 +1,6 @@
-// Package translit writes names of people, houses and boxes out in a–z and 0–9, as their
-// own people do it: for addresses and for log-ins. No other place does.
+// Package translit transliterates the names of people, houses and boxes into a–z and 0–9, following
+// the conventions of each language. The results are used for addresses and login names. No other
+// package transliterates names.
 package translit
 
 import (
@@ -12,11 +13,12 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// maxNameBytes bounds how much of a name is read, in bytes.
+// maxNameBytes is the number of bytes of a name that are processed.
 const maxNameBytes = 255
 
-// ASCIIWords are the words of a name in a–z and 0–9: "Łąkowa 7" gives lakowa and 7. What
-// cannot be written out truthfully is left out; see Short for names without any word.
+// ASCIIWords returns the words of a name in a–z and 0–9. For example, "Łąkowa 7" gives "lakowa" and
+// "7". Characters that cannot be transliterated faithfully are dropped. Use [FallbackWords] for a
+// name that yields no words.
 func ASCIIWords(name string) (words []string) {
 	name = normalize(name)
 	if isASCII(name) {
@@ -33,24 +35,25 @@ func isASCII(s string) bool {
 	return !strings.ContainsFunc(s, func(r rune) bool { return r >= utf8.RuneSelf })
 }
 
-// NamesMatch reports whether somebody who types one name may mean the other: Lakowa 7 is Łąkowa 7.
+// NamesMatch reports whether a user who typed one name may mean the other. For example, "Lakowa 7"
+// matches "Łąkowa 7".
 func NamesMatch(typed, name string) bool {
 	return slices.Equal(OriginalWords(typed), OriginalWords(name)) || slices.Equal(ASCIIWords(typed), ASCIIWords(name)) && len(ASCIIWords(name)) > 0 ||
 		slices.Equal(ASCIIWords(typed), ExpandedUmlautWords(name)) && len(ASCIIWords(typed)) > 0
 }
 
-// normalize returns a name in composed letters of usual width, in lower case.
+// normalize returns name in lower case, with composed characters of normal width.
 func normalize(name string) string {
 	name = strings.ToValidUTF8(name[:min(len(name), maxNameBytes)], "")
 	if isASCII(name) {
 		return strings.ToLower(name)
 	}
-	name = strings.ReplaceAll(norm.NFKC.String(name), "İ", "i") // else it leaves a dot behind
+	name = strings.ReplaceAll(norm.NFKC.String(name), "İ", "i") // otherwise lower-casing leaves a combining dot
 	return norm.NFC.String(strings.ToLower(name))
 }
 
-// splitWords parts a name where something stands that is no letter, digit or accent. An
-// apostrophe, and what nobody sees, part nothing.
+// splitWords splits a name at every character that is not a letter, a digit or a combining mark.
+// Apostrophes and invisible characters are dropped without splitting.
 func splitWords(name string) []string {
 	return strings.Fields(strings.Map(func(r rune) rune {
 		switch {
@@ -65,7 +68,7 @@ func splitWords(name string) []string {
 	}, name))
 }
 
-// romanizer is how letters are read that several languages share.
+// romanizer holds the language choices for scripts that several languages share.
 type romanizer struct {
 	cyrillicTable *strings.Replacer
 	hanIsJapanese bool
@@ -73,7 +76,7 @@ type romanizer struct {
 
 func newRomanizer(name string) romanizer { return romanizer{cyrillicTableFor(name), isJapanese(name)} }
 
-// romanizeWord writes out one word, script by script; some are several words in letters.
+// romanizeWord transliterates one word, one script at a time. The result may be several words.
 func (t romanizer) romanizeWord(word string) []string {
 	var b strings.Builder
 	for word != "" {
@@ -89,17 +92,17 @@ func (t romanizer) romanizeWord(word string) []string {
 	}, b.String()))
 }
 
-// script is a way to read letters.
+// script selects the transliteration rules for a run of characters.
 type script int
 
 const (
-	scriptOther script = iota // letter by letter, by the tables of unidecode
+	scriptOther script = iota // one character at a time, with the unidecode tables
 	scriptCyrillic
 	scriptGreek
 	scriptSemitic
 	scriptIndic
 	scriptThai
-	scriptJapanese // kana, and Han beside it
+	scriptJapanese // kana, and Han characters next to kana
 	scriptHan
 )
 
@@ -125,14 +128,15 @@ func scriptOf(r rune) script {
 	return scriptOther
 }
 
-// firstScriptRun is how the first letters of a word are read, and how many bytes they have.
+// firstScriptRun returns the script of the first run of characters in word, and the length of that
+// run in bytes.
 func firstScriptRun(word string) (first script, n int) {
 	for i, r := range word {
 		s := scriptOf(r)
 		switch {
 		case i == 0:
 			first = s
-		case s == scriptOther && unicode.IsMark(r): // an accent of any script
+		case s == scriptOther && unicode.IsMark(r): // a combining mark can belong to any script
 		case s == scriptJapanese && first == scriptHan, s == scriptHan && first == scriptJapanese:
 			first = scriptJapanese
 		case s != first:
@@ -165,13 +169,14 @@ func (t romanizer) romanizeRun(s script, word string) string {
 	return applyTable(overrideTable, word)
 }
 
-// applyTable reads a word by a table that may know its beginning, ^, and its end, $; what the table
-// leaves is read letter by letter.
+// applyTable transliterates a word with a table in which ^ matches the start of the word and $ its
+// end. Characters that the table does not cover go through unidecode.
 func applyTable(replacer *strings.Replacer, word string) string {
 	return strings.ToLower(unidecode.Unidecode(replacer.Replace("^" + word + "$")))
 }
 
-// parseTable makes a Replacer of pairs, where the first that fits counts; "-" is nothing.
+// parseTable builds a [strings.Replacer] from space-separated pairs. The first matching pair wins,
+// and "-" stands for the empty string.
 func parseTable(pairs string) *strings.Replacer {
 	list := strings.Fields(pairs)
 	for i := 1; i < len(list); i += 2 {

@@ -9,7 +9,8 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// TestASCIIWords_FollowsLanguageConventions: no letter is lost, and each script is read by its rules.
+// TestASCIIWords_FollowsLanguageConventions checks that no letter is lost and that each script is
+// transliterated by its own rules.
 func TestASCIIWords_FollowsLanguageConventions(t *testing.T) {
 	for name, want := range map[string]string{
 		"Oak Street": "oak street", "Straße 12": "strasse 12", "Łąkowa 7": "lakowa 7", "Дом у реки": "dom u reki",
@@ -64,7 +65,8 @@ func TestNamesMatch_AcceptsAlternativeSpellings(t *testing.T) {
 	}
 }
 
-// TestFallbackWords_AreStable: they are part of addresses that people wrote down.
+// TestFallbackWords_AreStable pins the fallback words, because they are part of addresses that
+// people have written down.
 func TestFallbackWords_AreStable(t *testing.T) {
 	for name, want := range map[string]string{"🏡": "early whale", "翼の駅": "cosy koala"} {
 		if got := strings.Join(FallbackWords(name), " "); got != want {

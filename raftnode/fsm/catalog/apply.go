@@ -9,14 +9,18 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// maxOutcomesForgotten bounds how many outcomes one write makes forgotten.
+// maxOutcomesForgotten limits how many stored outcomes a single write may delete.
 const maxOutcomesForgotten = 256
 
-// Apply decides one write that stands at index in the log, and returns what became
-// of it. A write whose ID was decided before changes nothing and has the outcome it
-// had then, unless it was refused and is binding now. Holders tells whether enough
-// replicas hold the chunks of the write; nil says that it does not matter here. An error
-// means a write that this program does not understand: the shard must stop.
+// Apply applies the write at the given log index and returns its outcome.
+//
+// A write whose ID is already committed changes nothing and returns its original outcome. The
+// exception is a write that was rejected before and is proposed again as one that must succeed (see
+// [Write.MustSucceed]).
+//
+// The holders function reports whether enough replicas hold the chunks of the write. A nil function
+// skips that check. An error means that this program does not understand the write, and the shard
+// must stop.
 func Apply(tx kv.Writer, index uint64, w Write, holders func() bool) (Outcome, error) {
 	t := &txn{View: View{tx}, tx: tx, w: &w, op: &w.Op, baseWrite: w.Op.BaseWrite}
 	if t.dedupFloor = t.DedupFloor(w.ID); w.ID.Seq < t.dedupFloor {
@@ -54,22 +58,24 @@ func Apply(tx kv.Writer, index uint64, w Write, holders func() bool) (Outcome, e
 	return out, nil
 }
 
-// txn is one write on its way. Its methods look first and write last: a refused
-// write leaves nothing but its outcome and, for a Put, its bytes among the removed.
+// txn holds the state of one write while it is being applied. Its methods validate first and modify
+// last, so a rejected write leaves only its outcome and, for a Put, its content in the trash.
 type txn struct {
 	View
 	tx         kv.Writer
 	w          *Write
 	op         *Op
 	meta       catalogMeta
-	writeDate  int64   // the date of the write; at level 1 not too far ahead
-	dedupFloor uint64  // the floor of the write's incarnation
-	baseWrite  WriteID // op.Base, or the version that has its bytes now (meant)
+	writeDate  int64   // date of the write; at level 1, limited by maxClockJump
+	dedupFloor uint64  // deduplication floor of the write's incarnation
+	baseWrite  WriteID // op.BaseWrite, or the version that holds its content (see targetNode)
 
-	dirtyDirs    []NodeID // directories whose digests change
-	changeDigest Digest   // of what changed in them
+	dirtyDirs    []NodeID // directories whose digests must be updated
+	changeDigest Digest   // digest of the changes to dirtyDirs
 }
 
+// execute performs the operation. The isRetry argument is true for a write that was rejected before
+// and must succeed this time.
 func (t *txn) execute(isRetry bool) (Outcome, error) {
 	if isRetry {
 		return t.redoRejected(), nil
@@ -99,7 +105,8 @@ func (t *txn) execute(isRetry bool) (Outcome, error) {
 	return Outcome{}, fmt.Errorf("%w: unknown kind %d, from a newer version", ErrInvalidWrite, t.op.Kind)
 }
 
-// storeOutcome keeps the outcome, and forgets those that nobody will ask for.
+// storeOutcome stores the outcome of the write and deletes the outcomes below the write's
+// deduplication floor, which no box will ask for again.
 func (t *txn) storeOutcome(out Outcome) {
 	t.tx.Put(writeKey(tableOutcomes, t.w.ID), encode(out))
 	if t.w.DedupFloor <= t.dedupFloor {
@@ -114,9 +121,10 @@ func (t *txn) storeOutcome(out Outcome) {
 	t.tx.Put(incarnationKey(tableDedupFloors, t.w.ID), encode(reached))
 }
 
-// forgettableOutcomes returns the keys of at most maxOutcomesForgotten outcomes of one
-// incarnation from first on and below end, and the number that this reaches. From level 2 on
-// it ends at a write that is not decided here: that was on a branch, and may yet come home.
+// forgettableOutcomes returns the keys of at most maxOutcomesForgotten outcomes of one incarnation
+// in the range [first, end), and the new floor that deleting them reaches. From level 2 on, it
+// stops at a write that is not committed here, because that write was committed on a branch and may
+// still be merged back.
 func (t *txn) forgettableOutcomes(first, end WriteID) (keys [][]byte, reached uint64) {
 	stop, next := string(writeKey(tableOutcomes, end)), max(first.Seq, 1)
 	for k := range t.tx.Scan(incarnationKey(tableOutcomes, first), writeKey(tableOutcomes, first)) {
@@ -125,7 +133,7 @@ func (t *txn) forgettableOutcomes(first, end WriteID) (keys [][]byte, reached ui
 			break
 		}
 		if len(keys) == maxOutcomesForgotten {
-			return keys, seq // the next write goes on
+			return keys, seq // the next write continues from here
 		}
 		keys, next = append(keys, slices.Clone(k)), seq+1
 	}
@@ -136,13 +144,13 @@ func (t *txn) forgettableOutcomes(first, end WriteID) (keys [][]byte, reached ui
 	return keys, next
 }
 
-// outcomeFor tells where an entry is, as the outcome of a write.
+// outcomeFor returns an outcome that has the given status and points to the entry.
 func (t *txn) outcomeFor(status Status, e Entry) Outcome {
 	return Outcome{Status: status, Node: e.Node, Version: e.Version, Dir: e.Dir, Name: e.Name}
 }
 
-// reject changes nothing, but keeps the bytes of a Put among the removed. A binding
-// write is not refused.
+// reject rejects the write. It leaves the tree unchanged, but stores the content of a Put in the
+// trash. A write that must succeed is carried out by forceCreate instead.
 func (t *txn) reject(status Status) Outcome {
 	if t.w.MustSucceed() {
 		return t.forceCreate()
@@ -157,7 +165,7 @@ func (t *txn) reject(status Status) Outcome {
 	return Outcome{Status: status, Node: e.Node}
 }
 
-// newFileEntry is the entry of the file that a Put makes.
+// newFileEntry returns the entry of the file that a Put creates.
 func (t *txn) newFileEntry(dir NodeID, name string) Entry {
 	e := t.newEntry(NodeIDFor(t.w.ID), dir, name)
 	e.Size, e.Props = t.op.Content.Size, t.op.Props
@@ -167,7 +175,7 @@ func (t *txn) newFileEntry(dir NodeID, name string) Entry {
 	return e
 }
 
-// newEntry is the entry of a node that this write makes.
+// newEntry returns the entry of a node that this write creates.
 func (t *txn) newEntry(n, dir NodeID, name string) Entry {
 	return Entry{Node: n, Dir: dir, Name: name, ModTime: t.op.ModTime, Version: t.w.ID, LocationVersion: t.w.ID,
 		Author: t.w.Author, Created: t.writeDate, Changed: t.writeDate}
@@ -181,7 +189,7 @@ func (t *txn) putContent(n NodeID, c manifest.Content) {
 	}
 }
 
-// scheduleExpiry has purge look at a record when its time is over.
+// scheduleExpiry schedules the row with the given key to be purged at the given catalog time.
 func (t *txn) scheduleExpiry(at int64, key []byte) {
 	t.tx.Put(expiryKey(at, key), nil)
 	if t.meta.NextExpiry == 0 || at < t.meta.NextExpiry {

@@ -79,7 +79,8 @@ func TestApply_ForgetsOutcomesBelowFloor(t *testing.T) {
 	}
 }
 
-// A floor that would forget too much at once waits; until then nothing is forgotten wrongly.
+// A floor that would forget too many outcomes at once advances in steps. Committed writes must
+// still count as committed in the meantime.
 func TestApply_ForgetsOutcomesInBatches(t *testing.T) {
 	s := newTestSpace(t)
 	for range 2 * maxOutcomesForgotten {
@@ -134,14 +135,14 @@ func TestVersions_ExpireAfterThirtyDays(t *testing.T) {
 		s.put("/f", fmt.Sprint(i))
 	}
 	versions := s.view().Versions(out.Node)
-	if len(versions) != 31 || string(versions[30].Content.Inline) != "10" { // replaced on day 11: 29 days ago
+	if len(versions) != 31 || string(versions[30].Content.Inline) != "10" { // replaced on day 11, which is 29 days ago
 		t.Errorf("%d versions, the oldest %q", len(versions), versions[len(versions)-1].Content.Inline)
 	}
 	checkInvariants(t, s.view())
 }
 
-// A directory of many files that was removed is purged in steps, and what is
-// written meanwhile waits for no more than one.
+// A removed directory with many files is purged in batches, and each write in the meantime performs
+// at most one batch.
 func TestPurge_DeletesLargeDirectoryInBatches(t *testing.T) {
 	s := newTestSpace(t)
 	s.mkdir("/d")
@@ -150,7 +151,7 @@ func TestPurge_DeletesLargeDirectoryInBatches(t *testing.T) {
 	for i := range files {
 		s.put(fmt.Sprintf("/d/f%d", i), "x")
 	}
-	late := s.putOp("/d/f7", "late") // somebody who was away for very long
+	late := s.putOp("/d/f7", "late") // from a box that was offline for a very long time
 	lateNew := s.putOp("/d/sub/new", "late too")
 	s.mustApply(ann, s.removeOp("/d"))
 	for range 30 {
@@ -209,13 +210,13 @@ func TestLock_TakeRefreshExpireAndRelease(t *testing.T) {
 	s := newTestSpace(t)
 	s.runScript("d/ d/f=0 g=0")
 	s.mustApply(ann, s.lockOp("/d", "one", true))
-	s.mustApply(ann, s.putOp("/d/f", "mine")) // which program of the account may, the door judges
+	s.mustApply(ann, s.putOp("/d/f", "mine")) // the frontend decides which of the account's clients may write
 	s.wantStatus(s.applyOp(ann, s.lockOp("/d/f", "two", false)), Locked)
 	s.wantStatus(s.applyOp(ann, s.lockOp("/g", "one", false)), Exists)
 	s.wantStatus(s.applyOp(bob, Op{Kind: Unlock, Lock: &Lock{Token: "one"}}), Locked)
 	s.wantStatus(s.applyOp(bob, Op{Kind: Unlock, Lock: &Lock{Token: "none"}}), NotFound)
 	s.now += day / 48
-	s.mustApply(ann, s.lockOp("/d", "one", true)) // refreshed
+	s.mustApply(ann, s.lockOp("/d", "one", true)) // refresh the lock
 	s.mustApply(ann, s.moveOp("/d", "/e"))
 	locks := s.locks()
 	if len(locks) != 1 || locks[0].Path != "/e" || locks[0].Author != ann || locks[0].Expires != s.now+day/24 {
@@ -272,7 +273,7 @@ func TestApply_LimitsPathDepth(t *testing.T) {
 	s.wantFile("/deep", "deep")
 }
 
-// wantFile looks at one path only.
+// wantFile checks the content of the file at one path.
 func (s *testSpace) wantFile(path, bytes string) {
 	s.t.Helper()
 	if got := string(s.stat(path).Content.Inline); got != bytes {
@@ -322,11 +323,11 @@ func TestMove_ChangesCaseOnly(t *testing.T) {
 	s.wantTree("/F", "0", "/f (kept at Oak Street, 12 Nov)", "1")
 	checkInvariants(t, s.view())
 	op := s.moveOp("/f (kept at Oak Street, 12 Nov)", "/F")
-	op.Overwrite, op.ToName = true, "f" // which is not the name of what stands there
+	op.Overwrite, op.ToName = true, "f" // differs in case from the existing entry
 	s.wantStatus(s.applyOp(ann, op), ConflictCopy)
 }
 
-// newFilledSpace is a state with a directory of n files, over which writes are applied.
+// newFilledSpace returns a space that has one directory with n files, as a base for further writes.
 func newFilledSpace(t testing.TB, n int) *testSpace {
 	s := newTestSpace(t)
 	dir := s.mkdir("/d").Node

@@ -10,26 +10,32 @@ import (
 	"redhen/provision/ident"
 )
 
-// BranchMergeConfig is who brings a branch home.
+// BranchMergeConfig describes the box that merges a branch back, and supplies the values that the
+// generated writes need.
 type BranchMergeConfig struct {
 	Box ident.BoxID
-	// Incarnation is the incarnation of the writes whose own IDs the branch does not know any
-	// more: always the same for one branch, so that the same write has the same ID.
+	// Incarnation is used for writes whose original IDs the branch has not kept. It must always be
+	// the same for a given branch, so that the same write always gets the same ID.
 	Incarnation uint64
-	// HouseName names the house of a box, for what is kept beside. It may be empty.
+	// HouseName returns the name of a box's house, for use in the names of conflict copies. The
+	// name may be empty.
 	HouseName func(ident.BoxID) string
 	Now       int64 // Unix milliseconds
 }
 
-// BranchWrites yields the writes that bring what one state, mine, has and another, theirs,
-// has not, when both went on from one state without each other. They are found by
-// comparing the whole states, by write ID, as the log may be cut long since: versions
-// and directories that were made, places that changed, what was removed. A write goes
-// after those that it builds on, and names them. Applied to theirs they obey the table
-// of conflicts, each once; after all of them nothing is left to yield. Of a place that
-// one side changed and the other removed, the file comes back: which was first cannot
-// be told. Locks are left behind, and removals that mine has forgotten after 30 days
-// or purged. The writes are of the level of theirs, and promised.
+// BranchWrites yields the writes that merge a branch (source) back into the state that continues
+// (target). Both states must have diverged from a common state.
+//
+// The log may have been truncated long ago, so BranchWrites compares the complete states by write
+// ID. It finds new versions, new directories, changed locations and removals. Each write is yielded
+// after the writes that it depends on, and lists them in DependsOn. When the writes are applied to
+// target, they follow the normal conflict rules and each takes effect once. After all of them have
+// been applied, there is nothing left to yield.
+//
+// If one side moved a file and the other side removed it, the file is restored, because the states
+// do not show which happened first. Locks are not merged. Neither are removals that source has
+// purged or has forgotten after 30 days. The writes have the format level of target and are marked
+// as acknowledged before commit.
 func BranchWrites(source, target View, cfg BranchMergeConfig, yield func(Write) bool) {
 	b := &branchDiff{source: source, target: target, cfg: cfg, yield: yield, dirs: map[NodeID]dirRef{}, locationWrites: map[NodeID][]WriteID{}}
 	b.level = target.Level()
@@ -37,30 +43,34 @@ func BranchWrites(source, target View, cfg BranchMergeConfig, yield func(Write) 
 	b.mergeTrash()
 }
 
-// branchDiff is one comparison on its way.
+// branchDiff holds the state of one comparison between a branch (source) and the state that it is
+// merged into (target).
 type branchDiff struct {
 	source, target View
 	cfg            BranchMergeConfig
 	yield          func(Write) bool
-	level          uint64 // of theirs
+	level          uint64 // format level of target
+	// stopped is set once yield has returned false.
 	stopped        bool
 	dirs           map[NodeID]dirRef
-	locationWrites map[NodeID][]WriteID // what moved or removed a node of theirs; an entry for each that was looked at
+	locationWrites map[NodeID][]WriteID // for each visited node of target, the writes that move or remove it
 }
 
-// dirRef is a directory of mine as a write must name it, and what must come before.
+// dirRef identifies a source directory by the node ID that a write to the target must use. It also
+// lists the writes that must be committed first.
 type dirRef struct {
 	node      NodeID
 	dependsOn []WriteID
 }
 
-// syntheticID is the ID of a write of which only its effect on a node is known.
+// syntheticID derives a deterministic ID for a write of which only the effect on a node is known.
 func (b *branchDiff) syntheticID(purpose string, n NodeID) WriteID {
 	sum := sha256.Sum256(append([]byte(purpose), n[:]...))
 	return WriteID{Box: b.cfg.Box, Incarnation: b.cfg.Incarnation, Seq: binary.BigEndian.Uint64(sum[:]) | 1}
 }
 
-// emit yields a write that theirs has not decided, and returns its ID for what comes after.
+// emit yields a write unless the target has already committed it. It returns the write's ID for use
+// as a dependency of later writes, or nil if the write is already committed.
 func (b *branchDiff) emit(w Write) []WriteID {
 	if b.target.IsCommitted(w.ID) {
 		return nil
@@ -78,7 +88,7 @@ func (b *branchDiff) emit(w Write) []WriteID {
 	return []WriteID{w.ID}
 }
 
-// mergeLiveTree goes through what is in a directory of mine.
+// mergeLiveTree recursively merges the live entries of a source directory.
 func (b *branchDiff) mergeLiveTree(dir NodeID) {
 	for e := range b.source.dirEntries(dir) {
 		if b.stopped {
@@ -105,7 +115,8 @@ func (b *branchDiff) mergeLiveTree(dir NodeID) {
 	}
 }
 
-// ensureDir returns a directory of mine as theirs knows it; one that it does not know is made.
+// ensureDir returns a reference to a source directory that is valid in the target. If the target
+// does not know the directory, ensureDir emits a write that creates it.
 func (b *branchDiff) ensureDir(n NodeID) dirRef {
 	if ref, ok := b.dirs[n]; ok || n == Root {
 		return ref
@@ -117,10 +128,10 @@ func (b *branchDiff) ensureDir(n NodeID) dirRef {
 	at, ok := b.source.locationOf(n)
 	e, found := b.source.entryByNode(n, at)
 	if !ok || !found {
-		return dirRef{} // as near as can be
+		return dirRef{} // fall back to the root
 	}
 	id := e.Version
-	if NodeIDFor(id) != n || b.target.IsCommitted(id) { // made on the way to something else, or purged there
+	if NodeIDFor(id) != n || b.target.IsCommitted(id) { // created implicitly by another write, or purged in target
 		id = b.syntheticID("directory", n)
 	}
 	parent := b.ensureDir(at.Dir)
@@ -131,7 +142,9 @@ func (b *branchDiff) ensureDir(n NodeID) dirRef {
 	return ref
 }
 
-// vacateName has what theirs has under a name go away first, if mine moved or removed it.
+// vacateName emits the writes that move or remove the target's entry with the given name, if the
+// source moved or removed that node. It returns their IDs, so that a write which needs the name can
+// depend on them.
 func (b *branchDiff) vacateName(dir NodeID, name string) []WriteID {
 	x, taken := b.target.entryByName(dir, name)
 	if !taken {
@@ -140,10 +153,10 @@ func (b *branchDiff) vacateName(dir NodeID, name string) []WriteID {
 	return b.mergeLocation(x.Node)
 }
 
-// mergeLocation brings home that mine moved, restored or removed a node that theirs has.
+// mergeLocation merges the source's move, restore or removal of a node that the target has.
 func (b *branchDiff) mergeLocation(n NodeID) []WriteID {
 	if ids, seen := b.locationWrites[n]; seen {
-		return ids // nil for one that is being looked at: names may go round
+		return ids // nil while the node is being visited, since renames can form a cycle
 	}
 	b.locationWrites[n] = nil
 	at, ok := b.target.locationOf(n)
@@ -160,13 +173,15 @@ func (b *branchDiff) mergeLocation(n NodeID) []WriteID {
 	return b.locationWrites[n]
 }
 
-// isRejectedInTarget reports whether theirs has a node as the bytes of a refused write.
+// isRejectedInTarget reports whether the target has the node in its trash as the content of a
+// rejected write.
 func (b *branchDiff) isRejectedInTarget(n NodeID, at nodeLocation) bool {
 	var r TrashEntry
 	return at.RemovedAt != 0 && b.target.get(trashKey(at.RemovedAt, n), &r) && r.RejectedStatus != 0
 }
 
-// restoreRejectedEdit brings into sight an edit that mine shows and theirs has refused: its box never heard of that.
+// restoreRejectedEdit restores an edit that is visible in the source but was rejected by the
+// target. The box that accepted the edit never learned of the rejection.
 func (b *branchDiff) restoreRejectedEdit(e Entry) {
 	n := NodeIDFor(e.Version)
 	if at, _ := b.target.locationOf(n); n != e.Node && b.isRejectedInTarget(n, at) {
@@ -174,7 +189,8 @@ func (b *branchDiff) restoreRejectedEdit(e Entry) {
 	}
 }
 
-// mergeMove brings home another place. Where theirs was moved too, theirs stands.
+// mergeMove merges a change of a node's location. If the target also moved the node, the target's
+// location wins.
 func (b *branchDiff) mergeMove(e Entry, n NodeID, at nodeLocation, targetEntry Entry) []WriteID {
 	to := b.ensureDir(e.Dir)
 	isLive := b.target.isLive(n, at)
@@ -189,8 +205,9 @@ func (b *branchDiff) mergeMove(e Entry, n NodeID, at nodeLocation, targetEntry E
 	return b.emit(w)
 }
 
-// locationWriteID is the ID of what put an entry of mine where it is. An edit that brought its file
-// back needs its own for the bytes, and what theirs refused has used it up.
+// locationWriteID returns the ID to use for the write that put a source entry at its location. The
+// original ID is replaced by a synthetic one in two cases: an edit that also restored its file
+// needs the ID for the content, and a write that the target rejected has already used the ID up.
 func (b *branchDiff) locationWriteID(e Entry, n NodeID) WriteID {
 	list, _ := b.unmergedVersions(e)
 	if b.target.IsCommitted(e.LocationVersion) || slices.ContainsFunc(list, func(v Version) bool { return v.ID == e.LocationVersion }) {
@@ -199,13 +216,13 @@ func (b *branchDiff) locationWriteID(e Entry, n NodeID) WriteID {
 	return e.LocationVersion
 }
 
-// mergeRemoval brings home a removal: of what theirs did not change since. What was changed
-// in it before comes home first.
+// mergeRemoval merges the removal of a node, unless the target has changed the node since. Changes
+// that the source made before the removal are merged first.
 func (b *branchDiff) mergeRemoval(m NodeID, sourceLoc nodeLocation, known bool, n NodeID, at nodeLocation, targetEntry Entry) []WriteID {
 	if !known || !b.target.isLive(n, at) || b.target.IsCommitted(b.syntheticID("removal", n)) {
 		return nil
 	}
-	if sourceLoc.RemovedAt == 0 { // it went with its directory, which is looked at on its own
+	if sourceLoc.RemovedAt == 0 { // removed along with its directory, which is handled separately
 		return nil
 	}
 	w := Write{ID: b.syntheticID("removal", n), Op: Op{Kind: Remove, Dir: targetEntry.Dir, Name: targetEntry.Name, Node: n, BaseWrite: targetEntry.Version}}
@@ -225,8 +242,8 @@ func (b *branchDiff) mergeRemoval(m NodeID, sourceLoc nodeLocation, known bool, 
 	return b.emit(w)
 }
 
-// mergeTrashedDir brings home what was changed in a directory before it was removed: one after
-// the other, so that the removal comes after all.
+// mergeTrashedDir merges the changes that were made inside a directory before it was removed. Each
+// edit depends on the previous one, so that the removal only needs to depend on the last.
 func (b *branchDiff) mergeTrashedDir(dir NodeID) (last []WriteID) {
 	for e := range b.source.dirEntries(dir) {
 		n, at, known := b.target.resolveAlias(e.Node)
@@ -247,7 +264,7 @@ func (b *branchDiff) mergeTrashedDir(dir NodeID) (last []WriteID) {
 	return last
 }
 
-// mergeTrash goes through what mine keeps among the removed.
+// mergeTrash merges the entries in the source's trash.
 func (b *branchDiff) mergeTrash() {
 	for k, v := range b.source.Reader.Scan([]byte{tableTrash}, nil) {
 		if b.stopped {
@@ -267,7 +284,7 @@ func (b *branchDiff) mergeTrash() {
 	}
 }
 
-// oldVersions returns the older versions of a file of mine, the oldest first.
+// oldVersions returns the old versions of a source file, oldest first.
 func (b *branchDiff) oldVersions(e Entry) (all []Version) {
 	for k, v := range b.source.Reader.Scan(versionsPrefix(e.Node), nil) {
 		var old Version
@@ -277,8 +294,8 @@ func (b *branchDiff) oldVersions(e Entry) (all []Version) {
 	return all
 }
 
-// unmergedVersions returns the versions of a file of mine that theirs has not decided, the oldest
-// first, and the one before them.
+// unmergedVersions returns the versions of a source file that the target has not committed, oldest
+// first, and the ID of the version that precedes them.
 func (b *branchDiff) unmergedVersions(e Entry) (list []Version, before WriteID) {
 	all := append(b.oldVersions(e), Version{ID: e.Version, Content: b.source.contentOf(e), ModTime: e.ModTime, Author: e.Author, Time: e.Changed})
 	for _, v := range all {
@@ -292,7 +309,7 @@ func (b *branchDiff) unmergedVersions(e Entry) (list []Version, before WriteID) 
 	return list, before
 }
 
-// mergeNewFile brings home a file that theirs never had.
+// mergeNewFile merges a file that the target never had.
 func (b *branchDiff) mergeNewFile(e Entry) {
 	list, _ := b.unmergedVersions(e)
 	if len(list) == 0 {
@@ -312,14 +329,15 @@ func (b *branchDiff) mergeNewFile(e Entry) {
 	}
 }
 
-// mergeEdits brings home the versions of a file that theirs has as n, and returns the last.
+// mergeEdits merges the new versions of a file that the target has as node n. It returns the ID of
+// the last write.
 func (b *branchDiff) mergeEdits(e Entry, n NodeID, targetEntry Entry, after ...WriteID) []WriteID {
 	if e.IsDir || targetEntry.IsDir {
 		return nil
 	}
 	list, base := b.unmergedVersions(e)
 	if b.source.IsCommitted(targetEntry.Version) {
-		base = targetEntry.Version // theirs is as it was
+		base = targetEntry.Version // the target's version is unchanged
 	}
 	var last []WriteID
 	for i, v := range list {
@@ -333,9 +351,9 @@ func (b *branchDiff) mergeEdits(e Entry, n NodeID, targetEntry Entry, after ...W
 	return last
 }
 
-// versionWrite is the write that makes a version of a file again. The older ones of a record lose
-// against whatever is there, and so become older versions again; the newest does not go on from them,
-// or it would take their place.
+// versionWrite returns the write that recreates one version of a file. The old versions of a record
+// file are dated so that they lose against the current content, which makes them old versions
+// again. The newest version does not use them as its base, because it would then replace them.
 func (b *branchDiff) versionWrite(e Entry, v Version, op Op) Write {
 	op.Kind, op.Content, op.ModTime, op.LastWriterWins = Put, &v.Content, v.ModTime, e.RecordChangedAt != 0 && b.level >= 2
 	w := Write{ID: v.ID, Author: v.Author, Time: v.Time, AcceptedAt: e.RecordChangedAt, Op: op}
@@ -347,8 +365,8 @@ func (b *branchDiff) versionWrite(e Entry, v Version, op Op) Write {
 	return w
 }
 
-// mergeIntoTrash brings home bytes that were removed or refused: they are kept among the
-// removed there too, and touch nothing else.
+// mergeIntoTrash merges content that was removed or rejected in the source. The content goes into
+// the target's trash too, and nothing else changes.
 func (b *branchDiff) mergeIntoTrash(e Entry) {
 	list, _ := b.unmergedVersions(e)
 	var dir NodeID
@@ -362,7 +380,8 @@ func (b *branchDiff) mergeIntoTrash(e Entry) {
 	}
 }
 
-// mergeProps brings home properties that theirs has not. Of two values theirs stays.
+// mergeProps merges the properties that the target lacks. If both sides have a value for a
+// property, the target's value wins.
 func (b *branchDiff) mergeProps(e Entry, n NodeID, targetEntry Entry) {
 	id := b.syntheticID("properties", n)
 	if !b.target.IsCommitted(e.Version) || b.target.IsCommitted(id) {

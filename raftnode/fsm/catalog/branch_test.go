@@ -16,7 +16,7 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// fork returns a second space that goes on from the state of the first.
+// fork returns an independent copy of the space that continues from the same state.
 func (s *testSpace) fork() *testSpace {
 	f := *s
 	f.state, f.seq = s.state.WithBase(kv.EmptyReader{}), maps.Clone(s.seq)
@@ -29,7 +29,7 @@ func testMergeConfig() BranchMergeConfig {
 	}}
 }
 
-// mergeBranch applies what a branch has to the state until nothing is left.
+// mergeBranch merges a branch into s, repeating until the branch yields no more writes.
 func (s *testSpace) mergeBranch(from *testSpace) {
 	s.t.Helper()
 	for round := 1; ; round++ {
@@ -50,8 +50,9 @@ func (s *testSpace) mergeBranch(from *testSpace) {
 	checkInvariants(s.t, s.view())
 }
 
-// What a branch decides otherwise than a write that was only late: which of two
-// changes of a place came first cannot be told from states, and a file is kept.
+// branchMergeExceptions lists the conflict cases in which a branch merge gives a different result
+// than a write that merely arrives late. The states do not show which of two location changes came
+// first, so the merge keeps the file.
 var branchMergeExceptions = map[string]struct{ tree, removed string }{
 	"edit, edit under If-Match: refused, bytes among the removed":    {"/f=A /f (kept at Mill Lane, 12 Nov)=B", ""},
 	"new, new under If-None-Match: refused, bytes among the removed": {"/f=A /f (kept at Mill Lane, 12 Nov)=B", ""},
@@ -66,8 +67,8 @@ var branchMergeExceptions = map[string]struct{ tree, removed string }{
 	"restore, restore: once":                                         {"/f=0", ""},
 }
 
-// The table of conflicts holds for what comes home as a branch, too: ann's write is
-// done on one side and bob's on the other, and then bob's comes to ann's.
+// The conflict table also holds for a branch merge. Ann's write is applied on one side and bob's on
+// the other, and then bob's side is merged into ann's.
 func TestBranchWrites_FollowConflictTable(t *testing.T) {
 	for _, levels := range [][2]uint64{{1, 1}, {1, 2}, {2, 1}, {2, 2}} {
 		t.Run(fmt.Sprint(levels), func(t *testing.T) { runBranchConflicts(t, levels[0], levels[1]) })
@@ -107,8 +108,8 @@ func runBranchConflicts(t *testing.T, annLevel, bobLevel uint64) {
 	}
 }
 
-// What only one side did after the fork comes to the other as it is, also where names
-// were given to others meanwhile.
+// Changes that only one side made after the fork reach the other side unchanged, even if names were
+// reused in between.
 func TestBranchWrites_MergeOneSidedChanges(t *testing.T) {
 	for _, tt := range []struct {
 		name, setup string
@@ -145,7 +146,7 @@ func TestBranchWrites_MergeOneSidedChanges(t *testing.T) {
 				if bytes == "dir" {
 					continue
 				}
-				// An empty version is not kept by anybody.
+				// Neither side keeps empty versions.
 				if got, want := len(s.view().Versions(s.stat(path).Node)), len(other.view().Versions(other.stat(path).Node)); got != want {
 					t.Errorf("%s has %d versions here, %d there", path, got, want)
 				}
@@ -154,7 +155,8 @@ func TestBranchWrites_MergeOneSidedChanges(t *testing.T) {
 	}
 }
 
-// Two names that were exchanged block each other: both files stay, one under a name beside.
+// Two names that were swapped block each other. Both files are kept, one of them as a conflict
+// copy.
 func TestBranchWrites_KeepBothFilesOfNameSwap(t *testing.T) {
 	s := newTestSpace(t)
 	s.runScript("a=0 b=1")
@@ -168,7 +170,7 @@ func TestBranchWrites_KeepBothFilesOfNameSwap(t *testing.T) {
 	}
 }
 
-// What was made and removed again on the branch can be restored afterwards.
+// A file that was created and removed on the branch can be restored after the merge.
 func TestBranchWrites_MergeTrash(t *testing.T) {
 	s := newTestSpace(t)
 	other := s.fork()
@@ -184,8 +186,9 @@ func TestBranchWrites_MergeTrash(t *testing.T) {
 	s.wantTree("/f", "bytes")
 }
 
-// An edit that brought its file back on the branch, where the others removed it too: both the
-// place and the bytes are of one write, and the bytes must not be taken for brought with the place.
+// On the branch, an edit restores a file that the other side has also removed. The location and the
+// content then come from the same write, and merging the location must not make the content count
+// as merged.
 func TestBranchWrites_MergeContentOfRestoringEdit(t *testing.T) {
 	s := newTestSpace(t)
 	s.runScript("f=0")
@@ -205,8 +208,8 @@ func TestBranchWrites_MergeContentOfRestoringEdit(t *testing.T) {
 	}
 }
 
-// A branch may come home in parts, to a state that goes on meanwhile, and from two
-// boxes of it: nothing is doubled.
+// A branch can be merged in parts, into a state that changes in between, and by two of its boxes.
+// Nothing is duplicated.
 func TestBranchWrites_AreIdempotent(t *testing.T) {
 	s := newTestSpace(t)
 	s.runScript("f=0 d/ d/x=0 d/y=0")
@@ -235,8 +238,8 @@ func TestBranchWrites_AreIdempotent(t *testing.T) {
 	}
 }
 
-// Random histories on both sides: whatever the branch put is there afterwards, as a
-// file, an older version or among the removed.
+// After random histories on both sides, all content that the branch wrote survives the merge as a
+// file, as an old version or in the trash.
 func TestBranchWrites_LoseNoContent(t *testing.T) {
 	for seed := range uint64(20) {
 		both := randomHistory(t, seed, 40, 1000)
@@ -263,7 +266,7 @@ func TestBranchWrites_LoseNoContent(t *testing.T) {
 	}
 }
 
-// applyRandomOp does one thing to one of a few names.
+// applyRandomOp applies one random operation to a small set of names.
 func (s *testSpace) applyRandomOp(rnd *rand.Rand, by ident.AccountID) {
 	s.now += 1000
 	tree := s.tree()
@@ -300,7 +303,7 @@ func (s *testSpace) applyRandomOp(rnd *rand.Rand, by ident.AccountID) {
 	}
 }
 
-// contentSet are the bytes that a state has anywhere.
+// contentSet returns the set of all inline contents that a state holds anywhere.
 func contentSet(v View) map[string]bool {
 	all := map[string]bool{}
 	for c := range v.Contents() {

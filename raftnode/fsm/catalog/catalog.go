@@ -1,11 +1,28 @@
-// Package catalog is the state machine of a space: which name in which directory
-// is which file, with what content, and what was there before. Apply is pure: the
-// same writes in the same order give the same state on every box, and the same
-// code shows what the writes of a box would do before they are agreed upon.
+// Package catalog is the replicated state machine of a space, which is a tree of files with its own
+// Raft group (a shard). The catalog maps each name in each directory to a file, and stores the
+// file's content and its earlier versions.
 //
-// Whatever the order, the bytes of a write are never dropped: they become a
-// version, stand beside the file they were meant for, or are kept among the
-// removed for 30 days. DESIGN.md has the table of all pairs.
+// [Apply] is deterministic: the same writes in the same order produce the same state on every box.
+// A box uses the same code to preview its own writes before they are committed.
+//
+// The content of a write is never dropped, whatever the order of the writes. It becomes a version
+// of the file, is stored as a conflict copy next to the file, or stays in the trash for 30 days.
+// DESIGN.md lists the outcome of every pair of conflicting writes.
+//
+// # Terms
+//
+//   - A node is a file or directory. It keeps its ID when it is renamed, moved or removed.
+//   - A chunk is a piece of file content, identified by its hash. A holder is a replica that stores
+//     a chunk.
+//   - An incarnation is a random number that a box draws when it starts. It is part of every
+//     [WriteID].
+//   - A digest is a short hash that changes whenever anything in a directory's subtree changes.
+//   - A branch is the state of a replica whose history has diverged from the history that
+//     continues. [BranchWrites] merges it back.
+//   - A record file is a small file of a site or an app. Its conflicts are resolved by last writer
+//     wins instead of by conflict copies.
+//   - The format level is the version of the stored formats and rules that a space follows.
+//   - Catalog time is the replicated clock by which locks and retained data expire; see [Clock].
 package catalog
 
 import (
@@ -22,38 +39,39 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// Errors of reading and of encoding.
+// Errors returned by reads and by the encoding of writes.
 var (
-	// ErrNotFound says that a path leads nowhere.
+	// ErrNotFound means that a path does not exist.
 	ErrNotFound = errors.New("catalog: not found")
-	// ErrNotDirectory says that a path goes through a file.
+	// ErrNotDirectory means that a non-final element of a path is a file.
 	ErrNotDirectory = errors.New("catalog: not a directory")
-	// ErrBadName says that nothing can have that name.
+	// ErrBadName means that a name is not a valid file or directory name.
 	ErrBadName = errors.New("catalog: not a possible name")
-	// ErrInvalidWrite says that a write is over a limit or contradicts itself. Such a
-	// write is never proposed; one in the log stops the shard.
+	// ErrInvalidWrite means that a write exceeds a limit or has inconsistent fields. Such a write
+	// is never proposed. If one appears in the log, the shard stops.
 	ErrInvalidWrite = errors.New("catalog: not a valid write")
 )
 
-// WriteID names one write for ever: the box that accepted it, the incarnation that
-// the box drew when it started, and a number that counts up from 1 within it. It
-// also names the version that a write made. The zero value names none.
+// WriteID uniquely and permanently identifies a write. It consists of the box that accepted the
+// write, the incarnation that the box drew at startup, and a sequence number that counts up from 1
+// within the incarnation. A WriteID also identifies the file version that the write created. The
+// zero value identifies no write.
 type WriteID struct {
 	Box         ident.BoxID `cbor:"1,keyasint,omitempty"`
 	Incarnation uint64      `cbor:"2,keyasint,omitempty"`
 	Seq         uint64      `cbor:"3,keyasint,omitempty"`
 }
 
-// IsZero reports whether the ID names none.
+// IsZero reports whether id is the zero value, which identifies no write.
 func (id WriteID) IsZero() bool { return id == WriteID{} }
 
-// Compare orders IDs by box, incarnation and number.
+// Compare orders IDs by box, incarnation and sequence number.
 func (id WriteID) Compare(other WriteID) int {
 	return cmp.Or(cmp.Compare(id.Box, other.Box), cmp.Compare(id.Incarnation, other.Incarnation), cmp.Compare(id.Seq, other.Seq))
 }
 
-// String returns "BOX.INCARNATION.NUMBER", the last two in hex: safe in an ETag.
-// The zero ID is "".
+// String returns "BOX.INCARNATION.SEQ", with the last two parts in hex. The result is safe to use
+// in an ETag. The zero ID is formatted as "".
 func (id WriteID) String() string {
 	if id.IsZero() {
 		return ""
@@ -61,7 +79,7 @@ func (id WriteID) String() string {
 	return string(id.Box) + "." + strconv.FormatUint(id.Incarnation, 16) + "." + strconv.FormatUint(id.Seq, 16)
 }
 
-// ParseWriteID reads what String wrote.
+// ParseWriteID parses the output of [WriteID.String].
 func ParseWriteID(s string) (WriteID, error) {
 	box, rest, _ := strings.Cut(s, ".")
 	inc, seq, _ := strings.Cut(rest, ".")
@@ -74,14 +92,14 @@ func ParseWriteID(s string) (WriteID, error) {
 	return id, nil
 }
 
-// NodeID names a file or directory, whatever its name and place. Root is the
-// directory that everything is in.
+// NodeID identifies a file or directory independently of its name and location. [Root] is the ID of
+// the top-level directory.
 type NodeID [16]byte
 
-// Root is the directory at the top of the space. It cannot be moved or removed.
+// Root is the ID of the top-level directory of the space. The root cannot be moved or removed.
 var Root NodeID
 
-// NodeIDFor returns the ID of the node that a write makes, if it makes one.
+// NodeIDFor returns the ID of the node that the given write creates, if it creates one.
 func NodeIDFor(id WriteID) NodeID {
 	b := make([]byte, 0, 96)
 	b = append(append(b, id.Box...), 0)
@@ -93,128 +111,139 @@ func NodeIDFor(id WriteID) NodeID {
 // String returns 32 hex digits.
 func (n NodeID) String() string { return hex.EncodeToString(n[:]) }
 
-// OpKind says what an Op does. The numbers are stored: never reused.
+// OpKind is the type of an [Op]. The numeric values are stored and must never be reused.
 type OpKind uint8
 
-// The kinds.
+// The operation kinds.
 const (
-	Put      OpKind = 1  // a file's content, new or changed
-	Mkdir    OpKind = 2  // a directory
-	Move     OpKind = 3  // another name or directory for Node
-	Remove   OpKind = 4  // Node and all that is in it, kept for 30 days
-	Restore  OpKind = 5  // Node from among the removed, or Version as the newest
-	SetProps OpKind = 6  // the dead properties of Node, or of the root
-	SetLock  OpKind = 7  // a lock on Node, or its refreshing
-	Unlock   OpKind = 8  // the end of a lock
-	Purge    OpKind = 9  // the end of what was removed, for good; from level 2 on
-	Cleanup  OpKind = 10 // a step of what the space has left to do; from level 2 on
+	Put      OpKind = 1  // create a file or replace its content
+	Mkdir    OpKind = 2  // create a directory
+	Move     OpKind = 3  // rename Node or move it to another directory
+	Remove   OpKind = 4  // move Node and its subtree to the trash for 30 days
+	Restore  OpKind = 5  // restore Node from the trash, or make RestoreVersion current
+	SetProps OpKind = 6  // set the WebDAV dead properties of Node, or of the root
+	SetLock  OpKind = 7  // take or refresh a lock on Node
+	Unlock   OpKind = 8  // release a lock
+	Purge    OpKind = 9  // delete items in the trash permanently; from level 2 on
+	Cleanup  OpKind = 10 // do one step of pending background work; from level 2 on
 )
 
-// Condition is judged when the write is applied.
+// Condition holds the preconditions of an operation. They are evaluated when the write is applied.
 type Condition struct {
-	// Match: the file's newest version must be this one.
+	// Match is the version that must be the file's current one, if it is not nil.
 	Match *WriteID `cbor:"1,keyasint,omitempty"`
-	// Absent: nothing may have the name yet.
+	// Absent requires that the name is not in use yet.
 	Absent bool `cbor:"2,keyasint,omitempty"`
-	// Digest, unless it is zero: the directory must have this one. It is of level 2.
+	// Digest is the digest that the directory must have, if it is not zero. It requires level 2.
 	Digest Digest `cbor:"3,keyasint,omitzero"`
 }
 
-// Op is what a write does, as its author meant it. Dir and Name are the place that
-// the author saw; Node is the file or directory that was there, zero if none. For
-// SetProps, SetLock and Unlock a zero Node with an empty Name is the root.
+// Op describes the operation of a write, as its author intended it. Dir and Name are the location
+// that the author saw. Node is the file or directory that was at that location, or zero if there
+// was none. For SetProps, SetLock and Unlock, a zero Node with an empty Name means the root.
 type Op struct {
 	Kind OpKind `cbor:"1,keyasint"`
 	Dir  NodeID `cbor:"2,keyasint,omitzero"`
 	Name string `cbor:"3,keyasint,omitempty"`
 	Node NodeID `cbor:"4,keyasint,omitzero"`
-	// BaseWrite is what the author saw: for Move the write that put Node where it was
-	// (Entry.LocationVersion), else its version (Entry.Version). Zero: saw none; then Move
-	// and Remove are done whatever happened meanwhile.
+	// BaseWrite is the state of Node that the author saw. For Move it is the write that put Node at
+	// its location ([Entry.LocationVersion]). For other kinds it is the content version
+	// ([Entry.Version]). Zero means that the author saw none; Move and Remove then proceed
+	// regardless of concurrent changes.
 	BaseWrite WriteID `cbor:"5,keyasint,omitzero"`
-	// ToDir and ToName are where Move and Restore put Node; Restore without ToName
-	// puts it where it was.
+	// ToDir and ToName are the destination of Move and Restore. A Restore without ToName puts Node
+	// back at its original location.
 	ToDir  NodeID `cbor:"6,keyasint,omitzero"`
 	ToName string `cbor:"7,keyasint,omitempty"`
-	// Content is Put's, never nil there.
+	// Content is the file content of a Put, for which it is never nil.
 	Content *manifest.Content `cbor:"8,keyasint,omitempty"`
-	// ModTime is the author's time of the content, Unix milliseconds.
+	// ModTime is the modification time that the author gave the content, in Unix milliseconds.
 	ModTime int64 `cbor:"9,keyasint,omitempty"`
-	// Props are dead properties; for Put an empty map keeps those there are.
+	// Props holds WebDAV dead properties. For a Put, an empty map keeps the existing properties.
 	Props map[string][]byte `cbor:"10,keyasint,omitempty"`
 	If    Condition         `cbor:"11,keyasint,omitzero"`
-	// RestoreVersion is what Restore makes the newest again; zero: only Node comes back.
+	// RestoreVersion is the version that Restore makes current again. If it is zero, Restore only
+	// takes Node out of the trash.
 	RestoreVersion WriteID `cbor:"12,keyasint,omitzero"`
-	// Lock is set for SetLock, and with its Token for Unlock.
+	// Lock is the lock to take for SetLock. For Unlock, its Token identifies the lock to release.
 	Lock *Lock `cbor:"13,keyasint,omitempty"`
-	// Overwrite lets Move remove what has the new name.
+	// Overwrite allows Move to remove the entry that has the destination name.
 	Overwrite bool `cbor:"14,keyasint,omitempty"`
 
-	// What follows is of level 2; Write.ForLevel leaves it out where the circle has not come so far.
+	// The following fields require level 2. [Write.ForLevel] clears them if the circle has not
+	// reached that level.
 
-	// LastWriterWins makes a Put that of a record: the later change counts, and nothing stands beside.
+	// LastWriterWins marks a Put as the write of a record file: the later of two conflicting
+	// changes wins, and no conflict copy is created.
 	LastWriterWins bool `cbor:"15,keyasint,omitempty"`
-	// ChangedProps names the properties that change; the others stay as they are by then. One that
-	// Props has not is removed. Props has all that the author saw, for level 1.
+	// ChangedProps lists the properties to change. All others keep the values that they have when
+	// the write is applied. A listed property that is missing from Props is deleted. For the sake
+	// of level 1, Props contains all properties that the author saw.
 	ChangedProps []string `cbor:"16,keyasint,omitempty"`
-	// PurgeRefs are the rows that a Purge ends.
+	// PurgeRefs identifies the items in the trash that a Purge deletes permanently.
 	PurgeRefs []TrashRef `cbor:"17,keyasint,omitempty"`
-	// OverwriteVersion is the version that Overwrite is meant for, zero when the author saw none there.
-	// Another one stays, and Node goes beside it. nil: whatever is there.
+	// OverwriteVersion is the version that Overwrite is meant to replace. It points to a zero ID if
+	// the author saw nothing at the destination. Any other version at the destination stays, and
+	// Node becomes a conflict copy next to it. If OverwriteVersion is nil, Overwrite replaces
+	// whatever is there.
 	OverwriteVersion *WriteID `cbor:"18,keyasint,omitempty"`
-	// SeenArrivals is how much the author saw in a directory that the op takes away (View.SeenArrivals). One with more in it
-	// stays, if the write is promised. Zero: whatever is in it.
+	// SeenArrivals is the arrival count that the author saw in the directory that the operation
+	// removes (see [View.SeenArrivals]). If the write was acknowledged before commit, a directory
+	// with a higher count is not removed. Zero removes the directory regardless of its contents.
 	SeenArrivals uint64 `cbor:"19,keyasint,omitempty"`
 }
 
-// Write is one Op with who, when and after what.
+// Write is an [Op] together with its ID, author, time and dependencies.
 type Write struct {
 	ID     WriteID         `cbor:"1,keyasint"`
 	Author ident.AccountID `cbor:"2,keyasint,omitempty"`
-	// Time is when the box accepted it, Unix milliseconds.
+	// Time is the wall-clock time at which the box accepted the write, in Unix milliseconds.
 	Time int64 `cbor:"3,keyasint,omitempty"`
-	// HouseName is the name of the house that accepted it, for the name of a file that
-	// is kept beside another.
+	// HouseName is the name of the house that accepted the write. It is used in the names of
+	// conflict copies.
 	HouseName string `cbor:"4,keyasint,omitempty"`
-	// DependsOn are writes that must have been decided before this one.
+	// DependsOn lists the writes that must be committed before this one.
 	DependsOn []WriteID `cbor:"5,keyasint,omitempty"`
-	// DedupFloor says that all writes of this incarnation below it are decided and their
-	// outcomes known at the box: they may be forgotten. At most ID.Seq.
+	// DedupFloor states that all writes of this incarnation with a lower sequence number are
+	// committed and that the box knows their outcomes, so the catalog may forget them. It is at
+	// most ID.Seq.
 	DedupFloor uint64 `cbor:"6,keyasint,omitempty"`
 	Op         Op     `cbor:"7,keyasint"`
 
-	// Level is zero, or Level: then the space follows those rules from this write on. Only
-	// such a write has what follows.
+	// Level is zero or the constant [Level]. In the latter case, the space follows the rules of
+	// that level from this write on. Only such a write may set the fields below.
 	Level uint64 `cbor:"8,keyasint,omitempty"`
-	// EarlyAck says that its author may have been answered with yes before it was decided.
+	// EarlyAck means that the write may have been acknowledged to its author before it was
+	// committed.
 	EarlyAck bool `cbor:"9,keyasint,omitempty"`
-	// AcceptedAt is the catalog's time (Clock) as the box reckoned it that accepted the write,
-	// Now as the leader did that put it into the log. Zero: not known.
+	// AcceptedAt is the catalog time (see [Clock]) as estimated by the box that accepted the write.
+	// LeaderTime is the catalog time as estimated by the leader that appended the write to the log.
+	// Zero means unknown.
 	AcceptedAt int64 `cbor:"10,keyasint,omitempty"`
 	LeaderTime int64 `cbor:"11,keyasint,omitempty"`
 }
 
-// Status is what became of a write. The numbers are stored: never reused.
+// Status is the result code of a write. The numeric values are stored and must never be reused.
 type Status uint8
 
-// The statuses. All but Unresolved and TooFewHolders use the write's ID up.
+// The result codes. All except DependencyPending and TooFewHolders use up the write's ID.
 const (
-	Done               Status = 1  // as meant
-	ConflictCopy       Status = 2  // done, at the place or under the name that Outcome tells
-	PreconditionFailed Status = 3  // what the author saw or asked for is no longer so
+	Done               Status = 1  // applied as intended
+	ConflictCopy       Status = 2  // applied at another location or name; see the Outcome
+	PreconditionFailed Status = 3  // the base or the condition does not hold any more
 	NotFound           Status = 4  // the node, its directory or the version does not exist
-	NotDirectory       Status = 5  // a file where a directory was meant
-	IsDirectory        Status = 6  // a directory where a file was meant
-	Exists             Status = 7  // the name is taken
-	DirectoryCycle     Status = 8  // a directory would be inside itself
+	NotDirectory       Status = 5  // found a file where a directory was expected
+	IsDirectory        Status = 6  // found a directory where a file was expected
+	Exists             Status = 7  // the name is in use
+	DirectoryCycle     Status = 8  // a directory would end up inside itself
 	Locked             Status = 9  // another account holds a lock there
-	LimitExceeded      Status = 10 // over a limit of the space
-	DependencyPending  Status = 11 // a write in After is not decided yet: propose again
-	TooFewHolders      Status = 12 // too few replicas hold its chunks: propose again
-	StaleDuplicate     Status = 13 // was decided before, and the outcome is forgotten
+	LimitExceeded      Status = 10 // a limit of the space would be exceeded
+	DependencyPending  Status = 11 // a write in DependsOn is not committed yet; propose again
+	TooFewHolders      Status = 12 // too few replicas hold the chunks; propose again
+	StaleDuplicate     Status = 13 // committed earlier, and the outcome is forgotten
 )
 
-// String returns the name in lower case.
+// String returns a short lower-case name for the status.
 func (s Status) String() string {
 	names := [...]string{"", "done", "beside", "precondition", "not found", "not directory", "is directory", "exists",
 		"cycle", "locked", "too many", "unresolved", "no holders", "stale"}
@@ -224,100 +253,109 @@ func (s Status) String() string {
 	return names[s]
 }
 
-// Outcome is what a write did. Node, Version, Dir and Name are where its effect now
-// is; a refused Put tells in Node under which ID its bytes are kept among the removed.
+// Outcome is the result of applying a write. Node, Version, Dir and Name say where the write took
+// effect. For a rejected Put, Node is the ID under which its content is stored in the trash.
 type Outcome struct {
 	Status  Status  `cbor:"1,keyasint"`
 	Node    NodeID  `cbor:"2,keyasint,omitzero"`
 	Version WriteID `cbor:"3,keyasint,omitzero"`
 	Dir     NodeID  `cbor:"4,keyasint,omitzero"`
 	Name    string  `cbor:"5,keyasint,omitempty"`
-	Index   uint64  `cbor:"6,keyasint,omitempty"` // of the log entry that decided it
+	Index   uint64  `cbor:"6,keyasint,omitempty"` // index of the log entry that committed the write
 }
 
-// Entry is a file or directory as it is now.
+// Entry describes the current state of a file or directory.
 type Entry struct {
 	Node  NodeID `cbor:"1,keyasint,omitzero"`
 	Dir   NodeID `cbor:"2,keyasint,omitzero"`
 	Name  string `cbor:"3,keyasint,omitempty"`
 	IsDir bool   `cbor:"4,keyasint,omitempty"`
-	// Size is in bytes; ModTime is the author's, Unix milliseconds.
+	// Size is in bytes. ModTime is set by the author, in Unix milliseconds.
 	Size    int64 `cbor:"5,keyasint,omitempty"`
 	ModTime int64 `cbor:"6,keyasint,omitempty"`
-	// Version is the write that made the content, or the directory; Placed the
-	// write that put it at this place; Author who made the version, at Changed.
+	// Version is the write that created the current content, or that created the directory.
+	// LocationVersion is the write that put the node at its current location. Author is the account
+	// that created the version, at the time Changed.
 	Version         WriteID         `cbor:"7,keyasint,omitzero"`
 	LocationVersion WriteID         `cbor:"8,keyasint,omitzero"`
 	Author          ident.AccountID `cbor:"9,keyasint,omitempty"`
 	Created         int64           `cbor:"10,keyasint,omitempty"`
 	Changed         int64           `cbor:"11,keyasint,omitempty"`
-	// Content is complete in what Stat, Lookup and Node return. List gives its Size
-	// alone, which no Put accepts for a file that is not empty.
+	// Content is complete in the results of Stat, Lookup and Node. List sets only its Size, and a
+	// Put of a non-empty file does not accept such a value.
 	Content manifest.Content  `cbor:"12,keyasint,omitzero"`
 	Props   map[string][]byte `cbor:"13,keyasint,omitempty"`
-	// OldVersionCount counts the versions that were ever replaced; it numbers the next.
+	// OldVersionCount is the number of versions that have ever been replaced. It is also the number
+	// that the next replaced version gets.
 	OldVersionCount uint32 `cbor:"14,keyasint,omitempty"`
-	// Digest is that of a directory, from level 2 on. It is told, and never stored here.
+	// Digest is the digest of a directory, from level 2 on. Reads fill it in; it is never stored in
+	// the entry.
 	Digest Digest `cbor:"15,keyasint,omitzero"`
-	// RecordChangedAt is the catalog's time at which a record was changed last; zero for other files.
+	// RecordChangedAt is the catalog time of the last change to a record file. It is zero for other
+	// files.
 	RecordChangedAt int64 `cbor:"16,keyasint,omitempty"`
 }
 
-// Version is one version of a file.
+// Version describes one version of a file.
 type Version struct {
 	ID        WriteID          `cbor:"1,keyasint"`
 	Content   manifest.Content `cbor:"2,keyasint"`
 	ModTime   int64            `cbor:"3,keyasint,omitempty"`
 	Author    ident.AccountID  `cbor:"4,keyasint,omitempty"`
-	Time      int64            `cbor:"5,keyasint,omitempty"` // when it was accepted
-	ExpiresAt int64            `cbor:"6,keyasint,omitempty"` // kept until, in the catalog's time; 0 for the newest
+	Time      int64            `cbor:"5,keyasint,omitempty"` // when the write was accepted
+	ExpiresAt int64            `cbor:"6,keyasint,omitempty"` // in catalog time; 0 for the current version
 }
 
-// TrashEntry is a file or directory that can be restored.
+// TrashEntry is a removed file or directory that can be restored.
 type TrashEntry struct {
-	// Entry is what it was; in a list without content.
+	// Entry is the entry as it was before the removal. Listings omit its content.
 	Entry Entry `cbor:"1,keyasint"`
-	// Path is where it was, if that directory is still known.
+	// Path is the original path, if the parent directory is still known.
 	Path      string          `cbor:"2,keyasint,omitempty"`
-	Time      int64           `cbor:"3,keyasint"` // of the removal: stored in the catalog's time, told as a date
+	Time      int64           `cbor:"3,keyasint"` // of the removal; stored as catalog time, returned as a date
 	RemovedBy ident.AccountID `cbor:"4,keyasint,omitempty"`
-	// RejectedStatus is why bytes were never a file: the status of their Put. Else 0.
+	// RejectedStatus is the status of the rejected Put if the content never became a file.
+	// Otherwise it is zero.
 	RejectedStatus Status `cbor:"5,keyasint,omitempty"`
-	// Cursor continues a list behind this row.
+	// Cursor continues a listing after this entry.
 	Cursor string `cbor:"6,keyasint,omitempty"`
-	// Date is stored from level 2 on, and told as Time.
+	// Date is the wall-clock date of the removal. It is stored from level 2 on, and reads return it
+	// in Time.
 	Date int64 `cbor:"7,keyasint,omitempty"`
-	// PurgedFiles is how many files of a directory have ended before it; from level 2 on.
+	// PurgedFiles is the number of files inside a removed directory that have already been purged
+	// individually. It is set from level 2 on.
 	PurgedFiles int `cbor:"8,keyasint,omitempty"`
 }
 
-// Lock keeps other accounts from changing a node, and what is in it unless
-// Depth0. Which of the account's own programs holds it, the doors judge.
+// Lock is a WebDAV write lock. It prevents other accounts from changing a node and, unless Depth0
+// is set, its subtree. The frontends decide which of the account's own clients holds the lock.
 type Lock struct {
 	Token  string          `cbor:"1,keyasint"`
 	Node   NodeID          `cbor:"2,keyasint,omitzero"`
 	Depth0 bool            `cbor:"3,keyasint,omitempty"`
-	Owner  string          `cbor:"4,keyasint,omitempty"` // the client's own words
+	Owner  string          `cbor:"4,keyasint,omitempty"` // owner description supplied by the client
 	Author ident.AccountID `cbor:"5,keyasint,omitempty"`
-	// Expires is a date by the clock of whoever writes or asks; stored, it is in the catalog's time.
+	// Expires is a wall-clock date in writes and in query results, according to the clock of the
+	// writer or reader. The stored value is in catalog time.
 	Expires int64 `cbor:"6,keyasint,omitempty"`
-	// Path is filled in by View.Locks: where the node now is.
+	// Path is the current path of the node. [View.Locks] fills it in.
 	Path string `cbor:"7,keyasint,omitempty"`
 }
 
-// SearchResult is one result of a search.
+// SearchResult is a file or directory that a search found, with its path.
 type SearchResult struct {
 	Path  string `cbor:"1,keyasint"`
 	Entry Entry  `cbor:"2,keyasint"`
 }
 
-// Stats counts what a space holds. Bytes of chunks that files share count for each.
+// Stats holds the totals of a space. Chunks that several files share are counted once for each
+// file.
 type Stats struct {
-	// Files, Dirs and Bytes are what is there. What is inside a removed directory
-	// counts until the directory is purged.
+	// Files, Dirs and Bytes count the live tree. The contents of a removed directory are included
+	// until the directory is purged.
 	Files int64 `cbor:"1,keyasint,omitempty"`
 	Dirs  int64 `cbor:"2,keyasint,omitempty"`
 	Bytes int64 `cbor:"3,keyasint,omitempty"`
-	// RetainedBytes are the bytes of older versions and of removed files.
+	// RetainedBytes is the total size of old versions and of files in the trash.
 	RetainedBytes int64 `cbor:"4,keyasint,omitempty"`
 }

@@ -17,18 +17,17 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// testStartTime is 12 November 2026, noon.
+// testStartTime is noon on 12 November 2026, in Unix milliseconds.
 const testStartTime = int64(1794484800000)
 
-// testSpace is a catalog under test, and two houses that write into it: ann at Oak
-// Street, bob at Mill Lane.
+// testSpace is a catalog under test. Two users write to it: ann at Oak Street and bob at Mill Lane.
 type testSpace struct {
 	t         testing.TB
 	state     *kv.Layer
 	index     uint64
 	now       int64
-	level     uint64 // of the writes; zero is the first
-	clockSkew int64  // by how much the clocks on the walls are
+	level     uint64 // format level of the writes; zero means level 1
+	clockSkew int64  // error of the wall clocks, in milliseconds
 	seq       map[ident.AccountID]uint64
 }
 
@@ -45,7 +44,7 @@ func (s *testSpace) view() View { return View{s.state} }
 
 func (s *testSpace) locks() []Lock { return s.view().Locks(Clock{s.now, s.now}) }
 
-// newWrite makes a write without applying it.
+// newWrite builds a write without applying it.
 func (s *testSpace) newWrite(by ident.AccountID, op Op) Write {
 	s.seq[by]++
 	where := map[ident.AccountID]string{ann: "Oak Street", bob: "Mill Lane"}[by]
@@ -73,7 +72,7 @@ func (s *testSpace) applyOp(by ident.AccountID, op Op) Outcome {
 	return s.apply(s.newWrite(by, op))
 }
 
-// mustApply is do for what must go as meant.
+// mustApply is like applyOp, but fails the test unless the status is Done.
 func (s *testSpace) mustApply(by ident.AccountID, op Op) Outcome {
 	s.t.Helper()
 	out := s.applyOp(by, op)
@@ -96,14 +95,15 @@ func inlineContent(c string) *manifest.Content {
 	return &manifest.Content{Size: int64(len(c)), Inline: []byte(c)}
 }
 
-// splitPath returns the directory and name of a path.
+// splitPath returns the parent directory and the last name of a path.
 func (s *testSpace) splitPath(path string) (NodeID, string) {
 	s.t.Helper()
 	i := strings.LastIndexByte(path, '/')
 	return s.stat(path[:max(i, 0)]).Node, path[i+1:]
 }
 
-// putOp is what a door makes of "save these bytes at the path", as things stand.
+// putOp returns the operation that a frontend would build to save bytes at path in the current
+// state.
 func (s *testSpace) putOp(path, bytes string) Op {
 	s.t.Helper()
 	dir, name := s.splitPath(path)
@@ -155,7 +155,7 @@ func (s *testSpace) mkdir(path string) Outcome {
 	return s.mustApply(ann, s.mkdirOp(path))
 }
 
-// tree returns everything in the space: path to content, a directory without bytes as "dir".
+// tree returns a map from each path in the space to its content. Directories map to "dir".
 func (s *testSpace) tree() map[string]string {
 	s.t.Helper()
 	all := map[string]string{}
@@ -181,7 +181,7 @@ func (s *testSpace) tree() map[string]string {
 	return all
 }
 
-// wantTree compares the whole tree with pairs of path and content.
+// wantTree compares the whole tree with the given pairs of path and content.
 func (s *testSpace) wantTree(pairs ...string) {
 	s.t.Helper()
 	want := map[string]string{}
@@ -264,7 +264,7 @@ func TestRestore_FromTrash(t *testing.T) {
 	if len(s.view().ListTrash("", 10)) != 0 {
 		t.Error("it is still among the removed")
 	}
-	s.wantStatus(s.applyOp(bob, Op{Kind: Restore, Node: rows[0].Entry.Node}), Done) // is there
+	s.wantStatus(s.applyOp(bob, Op{Kind: Restore, Node: rows[0].Entry.Node}), Done) // already restored
 	s.wantStatus(s.applyOp(bob, Op{Kind: Restore, Node: NodeID{1}}), NotFound)
 }
 
@@ -329,7 +329,7 @@ func TestSetProps_OnFileAndRoot(t *testing.T) {
 	if e := s.stat("/"); string(e.Props["p"]) != "blue" || !e.IsDir {
 		t.Errorf("root: %+v", e)
 	}
-	s.wantTree("/f", "two") // the root's own record is not in its list
+	s.wantTree("/f", "two") // the root's own row is not listed
 	s.mustApply(ann, Op{Kind: SetProps, Name: "f"})
 	if e := s.stat("/f"); len(e.Props) != 0 {
 		t.Errorf("cleared by name: %+v", e)
@@ -436,7 +436,7 @@ func TestContents_IncludeVersionsAndTrash(t *testing.T) {
 	}
 }
 
-// chunkedContent is a content that has chunks.
+// chunkedContent returns a content that is stored in chunks instead of inline.
 func chunkedContent() *manifest.Content {
 	return &manifest.Content{Size: manifest.MaxInlineSize + 1, Chunks: []chunk.Hash{{1}}}
 }

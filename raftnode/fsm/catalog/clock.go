@@ -3,29 +3,32 @@ package catalog
 const (
 	hour = int64(60 * 60 * 1000)
 	day  = 24 * hour
-	// RetentionPeriod is for how long old versions and removed files stay: 30 days in
-	// milliseconds of the catalog's time.
+	// RetentionPeriod is how long old versions and trash entries are kept: 30 days, in milliseconds
+	// of catalog time.
 	RetentionPeriod = 30 * day
-	// maxClockJump is how far a clock on the wall may move the catalog's time on at once: a
-	// box whose clock is wrong must not purge what others removed yesterday.
+	// maxClockJump limits how far a wall clock can advance the catalog time in one step. Without
+	// it, a box with a wrong clock could purge what other users removed yesterday.
 	maxClockJump = day
-	// maxWriteDelay is how long a write may be on its way in good health, in milliseconds.
+	// maxWriteDelay is how long a write can be in flight in a healthy circle, in milliseconds.
 	maxWriteDelay = 60_000
-	// earliestTime is a time before all others; zero is none.
+	// earliestTime is a time before all others. Zero cannot be used, because it means that no time
+	// is set.
 	earliestTime = 1
 )
 
-// Clock is the time of a catalog, in milliseconds.
+// Clock is a reading of the catalog time together with the wall-clock date. Both are in
+// milliseconds.
 type Clock struct {
-	// Time is that by which locks end and kept things go. From level 2 on only its
-	// differences mean something: boxes measure them by the time that they run.
+	// Time is the catalog time, by which locks and retained data expire. From level 2 on, only
+	// differences between its values are meaningful, and boxes measure those by their own running
+	// time.
 	Time int64
-	// Date is what a clock on the wall showed then. It goes ahead with one that is wrong,
-	// and back with the next one that is right.
+	// Date is what a wall clock showed at that time. It jumps ahead with a wrong clock, and goes
+	// back with the next correct one.
 	Date int64
 }
 
-// Clock returns the time of the last write; zero before the first.
+// Clock returns the clock reading of the last write. It is zero before the first write.
 func (v View) Clock() Clock {
 	m := v.readMeta()
 	if m.Level < 2 {
@@ -34,9 +37,10 @@ func (v View) Clock() Clock {
 	return Clock{m.Time, m.Date}
 }
 
-// Now returns the catalog's time at a box that learns of c, whose wall shows date. Reckoned
-// is what the box made of the catalog's time so far, by the time that it ran; zero after
-// a start. Time has passed since c as far as both say so, and a day at most.
+// Now returns the current catalog time at a box that has just learned of c and whose wall clock
+// shows date. The estimated argument is the box's own estimate of the catalog time, based on its
+// running time; it is zero after a restart. Time advances from c only as far as both sources agree,
+// and by at most one day.
 func (c Clock) Now(estimated, date int64) int64 {
 	if c.Time == 0 {
 		return date
@@ -44,14 +48,14 @@ func (c Clock) Now(estimated, date int64) int64 {
 	elapsed := min(date-c.Date, maxClockJump)
 	if estimated != 0 {
 		elapsed = min(estimated-c.Time, max(elapsed, maxWriteDelay))
-	} else if date-c.Date > RetentionPeriod { // more likely one of the two walls was wrong
+	} else if date-c.Date > RetentionPeriod { // more likely one of the two wall clocks was wrong
 		// mutant: a start believes any wall
 		elapsed = 0
 	}
 	return c.Time + max(elapsed, 0)
 }
 
-// advanceClock moves the catalog's time on.
+// advanceClock advances the catalog time for this write and sets t.writeDate.
 func (t *txn) advanceClock() {
 	t.writeDate = t.w.Time
 	if t.isLevel1() {
@@ -62,18 +66,18 @@ func (t *txn) advanceClock() {
 		return
 	}
 	now := t.w.LeaderTime
-	if now == 0 { // no leader has seen it yet
+	if now == 0 { // no leader has seen the write yet
 		now = t.w.AcceptedAt
 	}
 	elapsed := max(now-t.meta.Time, 0)
 	t.meta.Time, t.meta.Date = t.meta.Time+elapsed, t.meta.Date+elapsed
-	if !t.w.EarlyAck { // else its date may be of any day before
+	if !t.w.EarlyAck { // an early-acknowledged write can have any earlier date
 		t.meta.Date = t.w.Time
 	}
 }
 
-// acceptedTime returns the catalog's time at which the write was made. Only one that was
-// answered before it was decided can be much older than its place in the log.
+// acceptedTime returns the catalog time at which the write was made. Only a write that was
+// acknowledged before commit can be much older than its position in the log.
 func (t *txn) acceptedTime() int64 {
 	if t.w.EarlyAck && t.w.AcceptedAt > 0 {
 		return min(t.w.AcceptedAt, t.meta.Time)

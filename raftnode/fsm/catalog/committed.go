@@ -7,14 +7,16 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// DedupFloor returns the number below which all writes of the incarnation of id are decided and forgotten.
+// DedupFloor returns the sequence number below which all writes of id's incarnation are committed
+// and their outcomes forgotten.
 func (v View) DedupFloor(id WriteID) (floor uint64) {
 	v.get(incarnationKey(tableDedupFloors, id), &floor)
 	return floor
 }
 
-// IsWriteVisible is Decided, but false for a Put that is known to be refused and whose bytes were not restored by its
-// box: if that has promised it, it has yet to come into sight.
+// IsWriteVisible is like [View.IsCommitted], but returns false for a Put that is known to be
+// rejected and whose content its box has not restored. If the box acknowledged that Put before
+// commit, the content has yet to become visible.
 func (v View) IsWriteVisible(id WriteID) bool {
 	out, ok := v.Outcome(id)
 	if !ok {
@@ -23,13 +25,14 @@ func (v View) IsWriteVisible(id WriteID) bool {
 	return !out.Status.IsRejected() || out.Node == Root || v.IsCommitted(id.RestoreID())
 }
 
-// RestoreID returns the ID under which a box restores the bytes of a promised Put that level 1 has refused.
+// RestoreID returns the ID of the write with which a box restores the content of a Put that it
+// acknowledged before commit and that level 1 then rejected.
 func (id WriteID) RestoreID() WriteID {
 	id.Incarnation ^= 1 << 62
 	return id
 }
 
-// WriterBoxes returns the boxes of which a write is decided, with one seek for each.
+// WriterBoxes returns the boxes that have at least one committed write. It needs one seek per box.
 func (v View) WriterBoxes() (boxes []ident.BoxID) {
 	for from := []byte{tableOutcomes}; from != nil; {
 		rows := v.Reader.Scan([]byte{tableOutcomes}, from)
@@ -44,7 +47,8 @@ func (v View) WriterBoxes() (boxes []ident.BoxID) {
 	return boxes
 }
 
-// LastSuccessfulWrite returns the last write that was carried out, of those that are remembered, and its index; zero when there is none.
+// LastSuccessfulWrite returns the ID and log index of the last successful write whose outcome is
+// still stored. Both are zero if there is none.
 func (v View) LastSuccessfulWrite() (id WriteID, index uint64) {
 	for k, b := range v.Reader.Scan([]byte{tableOutcomes}, nil) {
 		var out Outcome
@@ -55,7 +59,7 @@ func (v View) LastSuccessfulWrite() (id WriteID, index uint64) {
 	return id, index
 }
 
-// parseWriteKey reads what writeKey made.
+// parseWriteKey parses a key that writeKey produced.
 func parseWriteKey(k []byte) WriteID {
 	if len(k) < 18 || len(k) != 18+int(k[1]) {
 		kv.PanicInvalidRecord("catalog key %x", k)

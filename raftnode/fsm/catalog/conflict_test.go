@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// opBuilder makes an op from what its author saw.
+// opBuilder builds an operation from the state that its author sees.
 type opBuilder func(*testSpace) Op
 
 func buildPut(path, bytes string) opBuilder {
@@ -65,15 +65,15 @@ func buildLock(path, token string, deep bool) opBuilder {
 	return func(s *testSpace) Op { return s.lockOp(path, token, deep) }
 }
 
-// conflictCases is the table of DESIGN.md: after the setup ann and bob both
-// see the same, and each does one thing. Ann's stands first in the log.
+// conflictCases is the conflict table of DESIGN.md. After the setup, ann and bob see the same state
+// and each performs one operation. Ann's write comes first in the log.
 var conflictCases = []struct {
 	rule     string
-	setup    string // of ann: words as in script
+	setup    string // applied by ann; see runScript for the syntax
 	ann, bob opBuilder
-	status   Status // of bob's; ann's is done
+	status   Status // of bob's write; ann's is always Done
 	tree     string // "path=content path=content"
-	trash    string // "path path"; refused ones as "path!status"
+	trash    string // "path path"; rejected writes as "path!status"
 }{
 	{"an edit of an unchanged file goes as meant", "f=0 g=0", buildPut("/f", "A"), buildPut("/g", "B"), Done, "/f=A /g=B", ""},
 	{"edit, edit: the later stands beside", "f.txt=0", buildPut("/f.txt", "A"), buildPut("/f.txt", "B"), ConflictCopy,
@@ -151,7 +151,8 @@ var conflictCases = []struct {
 	{"removal, lock: refused", "f=0", buildRemove("/f"), buildLock("/f", "t1", false), NotFound, "", "/f"},
 }
 
-// runScript does ann's setup: "d/" makes a directory, "f=0" puts, "-f" removes.
+// runScript applies a setup script as ann: "d/" creates a directory, "f=0" writes a file, and "-f"
+// removes an entry.
 func (s *testSpace) runScript(words string) {
 	s.t.Helper()
 	for word := range strings.FieldsSeq(words) {
@@ -167,7 +168,7 @@ func (s *testSpace) runScript(words string) {
 	}
 }
 
-// TestConflictTable_MatchesDesignDoc compares DESIGN.md with the table above.
+// TestConflictTable_MatchesDesignDoc checks that the table in DESIGN.md matches conflictCases.
 func TestConflictTable_MatchesDesignDoc(t *testing.T) {
 	b, err := os.ReadFile("DESIGN.md")
 	if err != nil {
@@ -240,8 +241,8 @@ func (s *testSpace) wantTrash(want string) {
 	}
 }
 
-// TestPut_LaterEditsFollowConflictCopy: bob, apart, saves a file three times. His first lands
-// beside ann's; the others follow it, and stay out of ann's way.
+// Bob saves a file several times while partitioned. His first save becomes a conflict copy next to
+// ann's version. His later saves go to that copy and leave ann's file alone.
 func TestPut_LaterEditsFollowConflictCopy(t *testing.T) {
 	s := newTestSpace(t)
 	s.runScript("f=0")
@@ -268,8 +269,8 @@ func TestPut_LaterEditsFollowConflictCopy(t *testing.T) {
 	s.wantTree("/f", "A")
 }
 
-// TestPut_IdenticalContentIsNoConflict: bob, apart, makes the very file that ann made, and goes on
-// from there: there is nothing to keep beside.
+// Bob, while partitioned, writes the same content as ann and then edits it. No conflict copy is
+// needed.
 func TestPut_IdenticalContentIsNoConflict(t *testing.T) {
 	for _, setup := range []string{"", "f=0"} {
 		s := newTestSpace(t)
@@ -287,8 +288,8 @@ func TestPut_IdenticalContentIsNoConflict(t *testing.T) {
 	}
 }
 
-// TestMkdir_MergesConcurrentDirectories: what bob puts into the directory that he thinks he made
-// goes into the one that ann made.
+// If ann and bob create the same directory, the files that bob puts into his directory end up in
+// ann's.
 func TestMkdir_MergesConcurrentDirectories(t *testing.T) {
 	s := newTestSpace(t)
 	annsOp := s.mkdirOp("/d")
@@ -302,8 +303,8 @@ func TestMkdir_MergesConcurrentDirectories(t *testing.T) {
 	s.wantTree("/d", "dir", "/d/f", "B")
 }
 
-// TestMkdir_RejectionKeepsContentOfChildren: if a directory could not be made, the bytes that were to go
-// into it are kept all the same.
+// If the creation of a directory is rejected, the content that was meant to go into it is still
+// kept.
 func TestMkdir_RejectionKeepsContentOfChildren(t *testing.T) {
 	s := newTestSpace(t)
 	s.runScript("d/")

@@ -7,14 +7,15 @@ import (
 	"strconv"
 )
 
-// How many names one write looks at while those of level 1 are converted; a quarter of
-// them at most get another key. The numbers are rules like others: replicas must agree on them.
+// These constants limit how many names one write examines while the name keys of level 1 are
+// converted. At most a quarter of that number get a new key. The values are part of the state
+// machine's rules, so all replicas must agree on them.
 const (
-	upgradeConvertBatch = 512  // the write that switches the space
-	cleanupConvertBatch = 4096 // a Tidy
+	upgradeConvertBatch = 512  // for the write that upgrades the space
+	cleanupConvertBatch = 4096 // for a Cleanup write
 )
 
-// convertNames gives the next names the keys of level 2.
+// convertNames converts the next batch of names to the keys of level 2.
 func (t *txn) convertNames(steps int) {
 	from, examined := t.meta.ConvertCursor, 0
 	if from == nil {
@@ -37,10 +38,12 @@ func (t *txn) convertNames(steps int) {
 	}
 }
 
+// isConverted reports whether key is the level 2 key of the entry.
 func isConverted(key []byte, e Entry) bool { return bytes.Equal(key, nameKey(e.Dir, foldName(e.Name))) }
 
-// convertName moves what stands at a key to that of level 2, if that is another. Where two
-// names become one, both files stay, and the later one gets a number.
+// convertName moves the entry at the given key to its level 2 key, if that key differs. If two
+// names fold to the same key, both files are kept and the one created later gets a number in its
+// name.
 func (t *txn) convertName(old []byte) {
 	var e, other Entry
 	if !t.get(old, &e) || isConverted(old, e) {
@@ -49,7 +52,7 @@ func (t *txn) convertName(old []byte) {
 	t.tx.Delete(old)
 	t.meta.ConvertedNames++
 	key := nameKey(e.Dir, foldName(e.Name))
-	t.convertName(key) // what stands there may be about to go
+	t.convertName(key) // the entry at that key may itself need to move
 	taken := t.get(key, &other)
 	if taken && cmp.Or(cmp.Compare(e.Created, other.Created), e.LocationVersion.Compare(other.LocationVersion)) > 0 {
 		e, other = other, e
@@ -60,8 +63,9 @@ func (t *txn) convertName(old []byte) {
 	}
 }
 
-// renumber gives an entry that lost its key to a rival the first number that is free in both spellings.
-// Placed stays, so that a move which was meant for it still holds.
+// renumber renames an entry that lost its key to a conflicting name. It uses the first number that
+// is free in both spellings. The entry keeps its LocationVersion, so that a pending move of the
+// entry still succeeds.
 func (t *txn) renumber(e Entry, conflicting string) {
 	for n := 2; ; n++ {
 		_, taken := t.entryByName(e.Dir, numberedName(e.Name, n))
@@ -76,8 +80,9 @@ func (t *txn) renumber(e Entry, conflicting string) {
 	}
 }
 
-// RenumberedPaths returns the paths of at most limit files and directories that got a number at the
-// switch, without the first slash, and how many more there are.
+// RenumberedPaths returns the paths, without the leading slash, of at most limit files and
+// directories that got a number in their name during the upgrade to level 2. It also returns how
+// many more there are.
 func (v View) RenumberedPaths(limit int) (paths []string, more int) {
 	for k := range v.Reader.Scan([]byte{tableRenumbered}, nil) {
 		if len(paths) >= limit {
@@ -90,15 +95,15 @@ func (v View) RenumberedPaths(limit int) (paths []string, more int) {
 	return paths, more
 }
 
-// numberedName returns "name (2).ext".
+// numberedName returns a name of the form "name (2).ext".
 func numberedName(name string, n int) string {
 	stem, ext := splitExt(name)
 	suffix := " (" + strconv.Itoa(n) + ")"
 	return truncateName(stem, MaxNameLen-len(suffix)-len(ext)) + suffix + ext
 }
 
-// convertLocks has locks end by the catalog's time; at level 1 they bear a date. No door
-// of that level gave one more than an hour.
+// convertLocks converts the expiry times of locks from wall-clock dates, which level 1 uses, to
+// catalog time. No frontend of level 1 granted a lock for more than an hour.
 func (t *txn) convertLocks() {
 	for _, l := range t.allLocks() {
 		t.dropLock(l.Node)

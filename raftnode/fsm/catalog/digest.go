@@ -7,25 +7,27 @@ import (
 	"slices"
 )
 
-// Digest stands for all that is in a directory and below it: where two are equal, so are the
-// lists. The zero value is none.
+// Digest is a hash that identifies the state of a directory and its subtree. If two digests are
+// equal, the directory listings are equal too. The zero value means no digest.
 type Digest [16]byte
 
 // String returns 32 hex digits.
 func (d Digest) String() string { return hex.EncodeToString(d[:]) }
 
-// Extend returns a digest of this one and more.
+// Extend returns the hash of d followed by more.
 func (d Digest) Extend(more []byte) Digest {
 	sum := sha256.Sum256(append(d[:], more...))
 	return Digest(sum[:len(d)])
 }
 
-// digestSeed stands for the state that a write switches: two branches of level 1 differ by it.
+// digestSeed returns the initial digest of the state that a write upgrades to level 2. Two branches
+// that diverged at level 1 get different seeds.
 func digestSeed(id WriteID, index uint64) Digest {
 	return Digest(NodeIDFor(id)).Extend(binary.BigEndian.AppendUint64(nil, index))
 }
 
-// dirDigest returns that of a directory, none at level 1. One that has not changed since the switch needs no row.
+// dirDigest returns the digest of a directory, or zero at level 1. A directory that has not changed
+// since the upgrade needs no stored digest, because its digest is derived from the seed.
 func (v View) dirDigest(dir NodeID) Digest {
 	if b := v.Reader.Get(digestKey(dir)); len(b) == len(Digest{}) {
 		return Digest(b)
@@ -36,9 +38,9 @@ func (v View) dirDigest(dir NodeID) Digest {
 	return Digest{}
 }
 
-// markDirty notes that the write changes a directory, and by what. The write's ID alone would
-// not do: a box shows its own writes before the log has put others in front of them, and then
-// the same move may bring another content.
+// markDirty records that the write changes a directory, and mixes the change into t.changeDigest.
+// The write's ID alone would not be enough. A box shows its own writes before the log has ordered
+// other writes ahead of them, and the same move can then carry different content.
 func (t *txn) markDirty(dir NodeID, change []byte) {
 	if t.isLevel1() {
 		return
@@ -49,7 +51,7 @@ func (t *txn) markDirty(dir NodeID, change []byte) {
 	}
 }
 
-// updateDigests gives the directories that were touched, and those above them, their next digests.
+// updateDigests stores new digests for the dirty directories and their ancestors.
 func (t *txn) updateDigests() {
 	for i := 0; i < len(t.dirtyDirs); i++ {
 		dir := t.dirtyDirs[i]

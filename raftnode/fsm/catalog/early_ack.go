@@ -1,18 +1,19 @@
 package catalog
 
-// IsRejected reports whether the write was decided, and not carried out.
+// IsRejected reports whether the write was committed but not carried out.
 func (s Status) IsRejected() bool { return s >= PreconditionFailed && s <= LimitExceeded }
 
-// MustSucceed reports whether the write was promised and makes something, which then stays in
-// sight whatever is in its way. A Put that asks for its own version is meant to be among the
-// removed: so a branch brings them.
+// MustSucceed reports whether the write was acknowledged before commit and creates a file or
+// directory. The result of such a write must stay visible despite any conflict. The exception is a
+// Put whose condition names its own ID as the version: a branch merge uses that form to put content
+// into the trash.
 func (w *Write) MustSucceed() bool {
 	m := w.Op.If.Match
 	return w.EarlyAck && (w.Op.Kind == Put || w.Op.Kind == Mkdir) && (m == nil || *m != w.ID)
 }
 
-// forceCreate makes what a binding write would be refused to make: beside what it was meant
-// for, or as near as can be.
+// forceCreate carries out a write that must succeed but would otherwise be rejected. It creates a
+// conflict copy next to the intended file, or in the nearest possible directory.
 func (t *txn) forceCreate() Outcome {
 	at := nodeLocation{Dir: t.op.Dir, Name: t.op.Name}
 	if e, loc, ok := t.targetNode(); ok {
@@ -31,20 +32,21 @@ func (t *txn) forceCreate() Outcome {
 	return t.createFile(s, at.Name)
 }
 
-// isMetadataOnlyPut reports whether a Put has the very bytes of the version that it goes on from: so a file
-// gets another date. Like other changes of properties, that makes no file and brings none back.
+// isMetadataOnlyPut reports whether a conditional Put has the same content as its base version,
+// which is how a file's modification time is changed. Like other property changes, such a Put
+// neither creates nor restores a file.
 func (t *txn) isMetadataOnlyPut(e Entry) bool {
 	base, ok := t.findVersion(e, t.baseWrite)
 	return ok && t.op.Kind == Put && t.op.If.Match != nil && !e.IsDir && base.Content.Equal(*t.op.Content)
 }
 
-// redoRejected is for a binding write that was refused before: it stood in a log already when its box
-// lost the others, and promised it.
+// redoRejected applies a write that was rejected before and must succeed this time. This happens if
+// the write was already in a log when its box became partitioned and acknowledged it.
 func (t *txn) redoRejected() Outcome {
 	n := NodeIDFor(t.w.ID)
 	if at, exists := t.locationOf(n); exists {
 		e, _ := t.entryByNode(n, at)
-		if e.LocationVersion != t.w.ID { // somebody has restored it
+		if e.LocationVersion != t.w.ID { // a user has already restored the content
 			return t.outcomeFor(ConflictCopy, e)
 		}
 		t.dropRow(trashKey(at.RemovedAt, n))

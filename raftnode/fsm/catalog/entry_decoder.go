@@ -8,14 +8,15 @@ import (
 	"redhen/provision/ident"
 )
 
-// entryDecoder reads the records of tableNames without reflection, which would be most of the time that a list takes. It knows only what
-// encode writes there. Of all else it says no, and package wire judges it.
+// entryDecoder decodes the CBOR rows of tableNames without reflection, which would otherwise take
+// most of the time of a directory listing. It supports only the encoding that encode produces for
+// those rows. For any other input it sets failed, and the caller falls back to package wire.
 type entryDecoder struct {
 	b      []byte
 	failed bool
 }
 
-// The major types of CBOR (RFC 8949 §3.1) that an entry has.
+// The CBOR major types (RFC 8949 §3.1) that occur in an encoded Entry.
 const (
 	cborUint   = 0
 	cborBytes  = 2
@@ -26,7 +27,8 @@ const (
 	cborTrue = cborSimple<<5 | 21
 )
 
-// decodeEntry is decode for an entry. It shares texts with the one before it, whose box and author are mostly the same.
+// decodeEntry is decode specialized for an Entry. It shares strings with the previous entry, which
+// usually has the same box and author.
 func decodeEntry(key, b []byte, previous *Entry) Entry {
 	if e, ok := decodeEntryFast(b, previous); ok {
 		return e
@@ -36,6 +38,8 @@ func decodeEntry(key, b []byte, previous *Entry) Entry {
 	return e
 }
 
+// decodeEntryFast decodes an Entry without reflection. It returns false if the input needs the
+// general decoder.
 func decodeEntryFast(b []byte, previous *Entry) (e Entry, ok bool) {
 	r := entryDecoder{b: b}
 	for n, key := r.readHeader(cborMap), uint64(0); n > 0 && !r.failed; n-- {
@@ -98,11 +102,11 @@ func (r *entryDecoder) readProps() map[string][]byte {
 		name := r.readText("")
 		props[name] = bytes.Clone(r.readBytes(r.readHeader(cborBytes)))
 	}
-	r.failed = r.failed || uint64(len(props)) != n // or a name came twice
+	r.failed = r.failed || uint64(len(props)) != n // also catches a duplicate name
 	return props
 }
 
-// readKeyAfter reads the key of a field. They ascend, so none comes twice.
+// readKeyAfter reads the key of the next field. Keys must be ascending, which rules out duplicates.
 func (r *entryDecoder) readKeyAfter(last uint64) uint64 {
 	key := r.readHeader(cborUint)
 	r.failed = r.failed || key <= last
@@ -128,7 +132,8 @@ func (r *entryDecoder) readNodeID() (n NodeID) {
 	return n
 }
 
-// readText reads one, and returns likely itself when it is that.
+// readText reads a text string. If the string equals likely, it returns likely to avoid an
+// allocation.
 func (r *entryDecoder) readText(likely string) string {
 	b := r.readBytes(r.readHeader(cborText))
 	if string(b) == likely {
@@ -138,7 +143,8 @@ func (r *entryDecoder) readText(likely string) string {
 	return string(b)
 }
 
-// readHeader reads the beginning of an item of a major type: its value, or how long it is.
+// readHeader reads the header of an item of the given major type and returns the item's value or
+// length.
 func (r *entryDecoder) readHeader(major byte) (n uint64) {
 	first := r.readBytes(1)
 	if r.failed = r.failed || first[0]>>5 != major || first[0]&31 > 27; r.failed {
@@ -154,7 +160,7 @@ func (r *entryDecoder) readHeader(major byte) (n uint64) {
 	return n
 }
 
-// readBytes returns the next n bytes, none when there are not so many.
+// readBytes returns the next n bytes, or nil if fewer remain.
 func (r *entryDecoder) readBytes(n uint64) (b []byte) {
 	if r.failed = r.failed || n > uint64(len(r.b)); r.failed {
 		return nil

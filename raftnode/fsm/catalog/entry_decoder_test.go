@@ -27,7 +27,8 @@ func TestEntryDecoder_ReadsAllStoredFields(t *testing.T) {
 	}
 }
 
-// Whatever row reads, package wire reads, too, and alike. First a record is tried with each bit turned, and cut at each byte.
+// Any input that entryDecoder accepts must decode to the same value with package wire. Before
+// fuzzing, the test tries a valid row with each bit flipped and truncated at each byte.
 func FuzzRowAgreesWithWire(f *testing.F) {
 	before := entryWithAllFields()
 	agree := func(t testing.TB, b []byte) {
@@ -45,6 +46,6 @@ func FuzzRowAgreesWithWire(f *testing.F) {
 	}
 	f.Add(encoded)
 	f.Add(encode(Entry{ModTime: -1, Props: map[string][]byte{"gone": nil}}))
-	f.Add([]byte("\xa1\x0d\xa2\x61a\x40\x61a\x40")) // a property twice
+	f.Add([]byte("\xa1\x0d\xa2\x61a\x40\x61a\x40")) // a duplicate property
 	f.Fuzz(func(t *testing.T, b []byte) { agree(t, b) })
 }

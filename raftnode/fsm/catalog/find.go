@@ -9,22 +9,24 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// Query asks for files by their kind and their own time. What is zero asks for nothing.
+// Query selects files by type and modification time. A zero field imposes no restriction.
 type Query struct {
-	// Extensions are those of which a name must have one, in any case: ".jpg".
+	// Extensions lists file extensions such as ".jpg". A name must have one of them, ignoring case.
 	Extensions []string `cbor:"1,keyasint,omitempty"`
-	// ModifiedFrom and Until bound ModTime, in Unix milliseconds: the first is within, the second is not.
+	// ModifiedFrom and ModifiedBefore bound ModTime, in Unix milliseconds. The first bound is
+	// inclusive and the second is exclusive.
 	ModifiedFrom   int64 `cbor:"2,keyasint,omitempty"`
 	ModifiedBefore int64 `cbor:"3,keyasint,omitempty"`
-	// AfterNode lets in files of the very time Until, as far as they come behind this one.
+	// AfterNode is the pagination cursor. Files whose ModTime equals ModifiedBefore match too if
+	// they sort after this node.
 	AfterNode NodeID `cbor:"4,keyasint,omitzero"`
-	// RequiredProp is a property that the file must have.
+	// RequiredProp is the name of a property that the file must have.
 	RequiredProp string `cbor:"5,keyasint,omitempty"`
-	// IncludeDirs lets in directories, too, by the same rules.
+	// IncludeDirs makes directories match too, by the same rules.
 	IncludeDirs bool `cbor:"6,keyasint,omitempty"`
 }
 
-// NextPage returns the query for the page that follows a result.
+// NextPage returns the query for the page of results that follows e.
 func (q Query) NextPage(e Entry) Query {
 	q.ModifiedBefore, q.AfterNode = e.ModTime, e.Node
 	return q
@@ -44,8 +46,8 @@ func compareNewestFirst(a, b Entry) int {
 	return cmp.Or(cmp.Compare(b.ModTime, a.ModTime), bytes.Compare(b.Node[:], a.Node[:]))
 }
 
-// FindFiles returns at most limit files in a directory and below it, the newest first. It reads all
-// names there, and holds twice the limit in memory.
+// FindFiles returns at most limit matching files from a directory and its subtree, newest first. It
+// reads all names in the subtree and holds up to twice limit entries in memory.
 func (v View) FindFiles(dir NodeID, q Query, limit int) (found []SearchResult) {
 	var best []Entry
 	truncate := func() {
@@ -73,11 +75,11 @@ func (v View) FindFiles(dir NodeID, q Query, limit int) (found []SearchResult) {
 	return found
 }
 
-// MinNodeIDPrefix is how many bytes of a NodeID Locate needs.
+// MinNodeIDPrefix is the minimum number of bytes of a NodeID that [View.FindByIDPrefix] needs.
 const MinNodeIDPrefix = 7
 
-// FindByIDPrefix returns, as Find has it, the first file or directory that is not removed and whose NodeID begins with a prefix.
-// It is false when there is none, or the prefix is too short.
+// FindByIDPrefix returns the first live file or directory whose NodeID starts with prefix, in the
+// same form as [View.FindFiles]. It returns false if there is none or the prefix is too short.
 func (v View) FindByIDPrefix(prefix []byte) (SearchResult, bool) {
 	if len(prefix) < MinNodeIDPrefix {
 		return SearchResult{}, false

@@ -8,11 +8,12 @@ import (
 	"golang.org/x/text/cases"
 )
 
-// foldName returns the form of a name that is equal for names which differ in case
-// only: in one directory only one of them can stand, so that a space fits every
-// file system. It is Unicode's full case folding: "Straße" and "STRASSE" are one name,
-// "ılık" and "ilik" two. A test guards the tables: if a new Unicode version changes them,
-// boxes with the old ones would disagree.
+// foldName returns the case-folded form of a name. A directory can hold only one of the names that
+// share a folded form, so that a space can be copied to any file system.
+//
+// The function implements Unicode full case folding: "Straße" and "STRASSE" are the same name,
+// while "ılık" and "ilik" are different names. A test guards the Unicode tables, because boxes
+// would disagree if a new Unicode version changed them.
 func foldName(name string) string {
 	if !strings.ContainsFunc(name, foldsDifferently) {
 		return foldNameLevel1(name)
@@ -28,14 +29,14 @@ func foldName(name string) string {
 	return b.String()
 }
 
-// foldsDifferently is true of all letters that the two levels fold differently: the Turkish ı, and
-// those that fold to several (CaseFolding.txt, status F).
+// foldsDifferently is true for every letter that levels 1 and 2 fold differently: the Turkish ı,
+// and the letters that fold to several letters (CaseFolding.txt, status F).
 func foldsDifferently(r rune) bool {
 	return r >= 'ß' && (strings.ContainsRune("ßİıŉǰ\u0390\u03b0և", r) ||
 		0x1e96 <= r && r <= 0x1e9e || 0x1f50 <= r && r <= 0x1ffc || 0xfb00 <= r && r <= 0xfb17)
 }
 
-// foldNameLevel1 is fold at level 1: letter for letter.
+// foldNameLevel1 is the case folding of level 1, which maps each letter to exactly one letter.
 func foldNameLevel1(name string) string {
 	for i := range len(name) {
 		if c := name[i]; c >= utf8.RuneSelf || 'A' <= c && c <= 'Z' {
@@ -47,8 +48,8 @@ func foldNameLevel1(name string) string {
 
 func foldRune(r rune) rune { return unicode.ToLower(unicode.ToUpper(r)) }
 
-// nameKeyFor returns the key under which a directory has a name, or would have it. Until it is
-// converted, a name of level 1 stays under the key that it had.
+// nameKeyFor returns the key under which a directory stores a name, or would store it. A name from
+// level 1 keeps its old key until it is converted.
 func (v View) nameKeyFor(dir NodeID, name string) []byte {
 	old := nameKey(dir, foldNameLevel1(name))
 	if !strings.ContainsFunc(name, foldsDifferently) {
@@ -61,14 +62,17 @@ func (v View) nameKeyFor(dir NodeID, name string) []byte {
 	return nameKey(dir, foldName(name))
 }
 
-// NeedsKeyConversion reports whether a name has another place in lists at level 2 than at level 1.
+// NeedsKeyConversion reports whether a name has a different key at level 2 than at level 1, and
+// therefore a different position in directory listings.
 func NeedsKeyConversion(name string) bool { return foldName(name) != foldNameLevel1(name) }
 
-// SameNameAtLevel1 reports whether a directory of level 1 can hold only one of two names.
+// SameNameAtLevel1 reports whether two names collide at level 1, so that a directory can hold only
+// one of them.
 func SameNameAtLevel1(a, b string) bool { return foldNameLevel1(a) == foldNameLevel1(b) }
 
-// ListCursorBefore returns a string behind which a list of level 1 begins with what has the name, or
-// one that counts as the same, if anything has.
+// ListCursorBefore returns a cursor for a level 1 directory listing. If the directory has an entry
+// with the given name, or with one that folds to the same key, the listing after the cursor starts
+// with that entry.
 func ListCursorBefore(name string) string {
 	last, size := utf8.DecodeLastRuneInString(name)
 	stem := name[:len(name)-size]

@@ -2,7 +2,8 @@ package catalog
 
 import "slices"
 
-// Footprint is what a write touches, worked out once: each write is held against all that wait before it.
+// Footprint describes the nodes and names that a write touches. It is computed once per write,
+// because each new write is compared with all writes that are pending before it.
 type Footprint struct {
 	id          WriteID
 	op          *Op
@@ -10,13 +11,14 @@ type Footprint struct {
 	slots       []nameSlot
 }
 
-// nameSlot is a name in a directory; names that look alike at either level are one.
+// nameSlot is a folded name in a directory. Names that collide at either format level share a slot.
 type nameSlot struct {
 	dir        NodeID
 	foldedName string
 }
 
-// Footprint returns that of the op, which the write id does. The op must not change any more.
+// Footprint returns the footprint of the operation as part of the write with the given ID. The
+// operation must not be modified afterwards.
 func (o *Op) Footprint(id WriteID) Footprint {
 	t := Footprint{id: id, op: o, createdNode: NodeIDFor(id)}
 	if o.Name != "" {
@@ -29,14 +31,16 @@ func (o *Op) Footprint(id WriteID) Footprint {
 	return t
 }
 
-// MustPrecede reports whether a later write builds on this one: on the node that it makes, changes, moves or
-// removes, or on a name it touches. Such writes must be decided in their order.
+// MustPrecede reports whether a later write depends on this one. That is the case if it uses a node
+// that this write creates, changes, moves or removes, or a name that this write touches. Such
+// writes must be committed in order.
 func (t Footprint) MustPrecede(next Footprint) bool {
 	o, later := t.op, next.op
 	if later.BaseWrite == t.id || later.RestoreVersion == t.id || later.OverwriteVersion != nil && *later.OverwriteVersion == t.id {
 		return true
 	}
-	// A purge goes after what may have put its rows among the removed, or takes something out of them.
+	// A purge must follow any write that may have put its items into the trash or that takes
+	// something out of them.
 	if later.Kind == Purge {
 		return slices.ContainsFunc(later.PurgeRefs, func(m TrashRef) bool { return m.Node == t.createdNode || m.Node == o.Node }) ||
 			o.Kind == Restore || o.Kind == Move || o.Kind == Remove || o.Kind == Purge
@@ -46,7 +50,7 @@ func (t Footprint) MustPrecede(next Footprint) bool {
 			return true
 		}
 	}
-	// A directory goes after what was put into it.
+	// The move or removal of a directory must follow the writes into that directory.
 	if later.Node != Root && (later.Node == o.Dir || later.Node == o.ToDir) && (later.Kind == Remove || later.Kind == Move) {
 		return true
 	}

@@ -11,7 +11,7 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// checkInvariants checks that the tables agree with each other.
+// checkInvariants checks that the tables are consistent with each other.
 func checkInvariants(t testing.TB, v View) {
 	t.Helper()
 	var got Stats
@@ -20,7 +20,7 @@ func checkInvariants(t testing.TB, v View) {
 		var e Entry
 		decode(k, b, &e)
 		if len(k) == 17 {
-			continue // the root's own
+			continue // the root's own row
 		}
 		at, ok := v.locationOf(e.Node)
 		if !ok || at.RemovedAt != 0 || at.Dir != e.Dir || at.Name != e.Name || at.IsDir != e.IsDir || names[e.Node] {
@@ -68,7 +68,7 @@ func checkInvariants(t testing.TB, v View) {
 	checkTree(t, v)
 }
 
-// checkTree checks that every node leads to the root or to something removed.
+// checkTree checks that the parent chain of every node ends at the root or at a removed node.
 func checkTree(t testing.TB, v View) {
 	for k := range v.Reader.Scan([]byte{tableLocations}, nil) {
 		n := NodeID(k[1:])
@@ -85,14 +85,14 @@ func checkTree(t testing.TB, v View) {
 	}
 }
 
-// partitionedBox is a box that is apart: it sees what was applied when it looked last, and
-// its own writes above that.
+// partitionedBox simulates a partitioned box. It sees the committed state as of its last sync, with
+// its own uncommitted writes applied on top.
 type partitionedBox struct {
 	account   ident.AccountID
 	box       ident.BoxID
 	seq       uint64
-	base      *kv.Layer // what it has seen applied
-	localView *kv.Layer // and its own writes above
+	base      *kv.Layer // committed state at the last sync
+	localView *kv.Layer // base plus the box's own writes
 	journal   []Write
 }
 
@@ -106,7 +106,7 @@ func (h *partitionedBox) syncWith(applied *kv.Layer) {
 	}
 }
 
-// addRandomWrite makes one random write from what the house sees.
+// addRandomWrite creates a random write based on the box's view and adds it to the box's journal.
 func (h *partitionedBox) addRandomWrite(rnd *rand.Rand, now int64) Write {
 	h.seq++
 	w := Write{ID: WriteID{h.box, 1, h.seq}, Author: h.account, Time: now, HouseName: "house of " + string(h.account), Op: h.randomOp(rnd, now)}
@@ -170,8 +170,8 @@ func (h *partitionedBox) randomOp(rnd *rand.Rand, now int64) Op {
 	return op
 }
 
-// randomHistory lets three houses act apart and come together at random, and returns the
-// writes in the order of the log. During it time does not pass unless step is set.
+// randomHistory simulates three boxes that write while partitioned and sync at random. It returns
+// the writes in log order. Time advances by step in each round, so it stands still if step is zero.
 func randomHistory(t testing.TB, seed uint64, writes int, step int64) []Write {
 	rnd := rand.New(rand.NewPCG(seed, 1))
 	applied := kv.NewLayer(kv.EmptyReader{})
@@ -185,7 +185,7 @@ func randomHistory(t testing.TB, seed uint64, writes int, step int64) []Write {
 		h := boxes[rnd.IntN(len(boxes))]
 		now += step
 		switch rnd.IntN(5) {
-		case 0: // some of the journal is decided
+		case 0: // commit a prefix of the journal
 			n := rnd.IntN(len(h.journal) + 1)
 			for _, w := range h.journal[:n] {
 				out, err := Apply(applied, uint64(len(log)+1), w, nil)
@@ -196,7 +196,7 @@ func randomHistory(t testing.TB, seed uint64, writes int, step int64) []Write {
 			}
 			h.journal = append([]Write(nil), h.journal[n:]...)
 			h.syncWith(applied)
-		case 1: // a look at what others did
+		case 1: // see the writes of the other boxes
 			h.syncWith(applied)
 		default:
 			h.addRandomWrite(rnd, now)
@@ -205,8 +205,8 @@ func randomHistory(t testing.TB, seed uint64, writes int, step int64) []Write {
 	return log
 }
 
-// TestApply_LosesNoContent: whatever three houses do apart, every content that one of
-// them accepted is a version of a file or among the removed.
+// Whatever three partitioned boxes do, every content that one of them accepted ends up as a file
+// version or in the trash.
 func TestApply_LosesNoContent(t *testing.T) {
 	for seed := range uint64(60) {
 		log := randomHistory(t, seed, 150, 1000)
@@ -229,8 +229,8 @@ func TestApply_LosesNoContent(t *testing.T) {
 	}
 }
 
-// TestApply_IsIndependentOfBatching: the same writes give the same state, whether they are
-// applied at once, over a stack of layers, from their encodings, or each twice.
+// The same writes produce the same state whether they are applied directly, over a stack of layers,
+// from their encodings, or twice each.
 func TestApply_IsIndependentOfBatching(t *testing.T) {
 	for seed := range uint64(20) {
 		log := randomHistory(t, seed, 120, 8*day/100)
@@ -269,7 +269,7 @@ func TestApply_IsIndependentOfBatching(t *testing.T) {
 	}
 }
 
-// TestPurge_LeavesOnlyLiveData: a year on, only what is there is left.
+// After a year, only the rows of live files and directories remain.
 func TestPurge_LeavesOnlyLiveData(t *testing.T) {
 	for seed := range uint64(10) {
 		s := newTestSpace(t)

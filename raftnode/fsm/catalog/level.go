@@ -1,33 +1,34 @@
 package catalog
 
-// Level is the newest level of formats whose rules Apply follows. A space follows those
-// of level 1 until a write is decided that says this level, and these from then on.
+// Level is the newest format level whose rules [Apply] implements. A space follows the rules of
+// level 1 until it commits a write that carries this level, and follows this level from then on.
 const Level = 2
 
-// FormatState tells by which rules a state is kept.
+// FormatState describes the format level of a state and the progress of its conversion.
 type FormatState struct {
-	// Level is 1 or Level.
+	// Level is 1 or the constant [Level].
 	Level uint64 `cbor:"1,keyasint,omitempty"`
-	// Converting says that some names may still stand in the order of level 1.
+	// Converting means that some names may still be stored in the order of level 1.
 	Converting bool `cbor:"2,keyasint,omitempty"`
-	// ConvertedNames counts the names that took another place in their lists by that. Pages of
-	// a list fit together only if it stayed the same between them.
+	// ConvertedNames counts the names that the conversion has moved to a different position in
+	// their directory listings. The pages of a listing are consistent only if this count did not
+	// change between them.
 	ConvertedNames int64 `cbor:"3,keyasint,omitempty"`
 }
 
-// IsFullyUpgraded reports whether the state has the newest level, and nothing left to convert.
+// IsFullyUpgraded reports whether the state has the newest level and nothing left to convert.
 func (r FormatState) IsFullyUpgraded() bool { return r.Level == Level && !r.Converting }
 
-// FormatState returns by which rules the state is kept.
+// FormatState returns the format level and conversion progress of the state.
 func (v View) FormatState() FormatState {
 	m := v.readMeta()
 	return FormatState{Level: max(m.Level, 1), Converting: m.ConvertCursor != nil, ConvertedNames: m.ConvertedNames}
 }
 
-// Level returns the level whose rules the state follows.
+// Level returns the format level whose rules the state follows.
 func (v View) Level() uint64 { return v.FormatState().Level }
 
-// MinLevel returns the lowest level at which the kind exists.
+// MinLevel returns the lowest format level that supports the operation kind.
 func (k OpKind) MinLevel() uint64 {
 	if k == Purge || k == Cleanup {
 		return 2
@@ -35,10 +36,12 @@ func (k OpKind) MinLevel() uint64 {
 	return 1
 }
 
-// ForLevel returns the write as a circle of a level stores and sends it. At level 1 a record
-// is a file like others and properties are replaced as a whole. A kind that is unknown
-// there does nothing but use its ID up, for what waits behind it: so it is when a box
-// gives way to a branch of its circle that still has an old box.
+// ForLevel returns the write in the form in which a circle of the given level stores and sends it.
+// At level 1, a record file is an ordinary file and properties are replaced as a whole.
+//
+// An operation that level 1 does not know becomes a no-op. The no-op still uses up the write's ID,
+// so that dependent writes can proceed. This case occurs when a box yields to a branch of its
+// circle that still contains a box with old software.
 func (w Write) ForLevel(level uint64) Write {
 	if level >= Level {
 		w.Level = Level
@@ -52,7 +55,7 @@ func (w Write) ForLevel(level uint64) Write {
 	return w
 }
 
-// fitsLevel1 reports whether a box that reads level 1 alone could read the write.
+// fitsLevel1 reports whether a box that only supports level 1 could decode the write.
 func (w *Write) fitsLevel1() bool {
 	return w.Level == 0 && !w.EarlyAck && w.AcceptedAt == 0 && w.LeaderTime == 0 &&
 		!w.Op.LastWriterWins && len(w.Op.ChangedProps) == 0 && w.Op.OverwriteVersion == nil && w.Op.SeenArrivals == 0 && w.Op.If.Digest == Digest{} && w.Op.Kind.MinLevel() == 1
@@ -61,14 +64,15 @@ func (w *Write) fitsLevel1() bool {
 // isLevel1 reports whether the space still follows the rules of level 1.
 func (t *txn) isLevel1() bool { return t.meta.Level < 2 }
 
-// upgradeLevel switches the space to level 2. What is converted here is bounded; Tidy does the rest.
+// upgradeLevel upgrades the space to level 2. It converts a bounded number of names; Cleanup writes
+// convert the rest.
 func (t *txn) upgradeLevel(index uint64) {
 	t.meta.Level, t.meta.DigestSeed, t.meta.ConvertCursor = Level, digestSeed(t.w.ID, index), []byte{tableNames}
 	if t.meta.Time == 0 {
 		t.meta.Time = max(t.w.Time, 1)
 	}
 	t.meta.Date = t.meta.Time
-	t.tx.Put(metaKey(), encode(t.meta)) // the keys of names hang on it
+	t.tx.Put(metaKey(), encode(t.meta)) // name keys depend on the stored metadata
 	t.advanceClock()
 	t.convertLocks()
 	t.convertNames(upgradeConvertBatch)

@@ -10,14 +10,15 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// Until a space switches, writes, outcomes and states are those of release 68d5f35, byte for byte. The sum
-// is what this file and history_test.go give in that release: whoever changes the histories runs them there.
+// Until a space is upgraded, its writes, outcomes and states must match those of release 68d5f35
+// byte for byte. The expected checksum is what this file and history_test.go produce in that
+// release. If you change the generated histories, run them in that release to get the new checksum.
 func TestLevel1_MatchesReleasedFormat(t *testing.T) {
 	sum := sha256.New()
 	for seed := range uint64(12) {
 		state := kv.NewLayer(kv.EmptyReader{})
 		for i, w := range randomHistory(t, seed, 150, []int64{1000, day / 4, 3 * day}[seed%3]) {
-			w.DependsOn = nil // what waits for what, each box decides for itself
+			w.DependsOn = nil // each box chooses its own dependencies
 			out, err := Apply(state, uint64(i+1), w, nil)
 			if err != nil {
 				t.Fatal(err)

@@ -45,7 +45,8 @@ func TestLock_BelongsToPath(t *testing.T) {
 	}
 }
 
-// The first write of level 1 set the time to anything. From the switch on that does not matter.
+// The first write at level 1 can set the catalog time to any value. After the upgrade, a wrong
+// value has no effect.
 func TestUpgrade_ToleratesWrongCatalogTime(t *testing.T) {
 	for _, skew := range []int64{0, 20000 * day, 1 - testStartTime} {
 		s := newTestSpace(t)
@@ -54,7 +55,7 @@ func TestUpgrade_ToleratesWrongCatalogTime(t *testing.T) {
 		s.clockSkew = 0
 		s.runScript("-g")
 		time := s.view().Clock().Time
-		s.now, s.clockSkew = time, testStartTime-time // as boxes reckon, and what their walls show
+		s.now, s.clockSkew = time, testStartTime-time // the boxes' catalog time, and the offset of their wall clocks
 		s.upgrade()
 		s.mustApply(ann, s.lockOp("/f", "t", false))
 		for _, step := range []struct {
@@ -76,7 +77,7 @@ func TestUpgrade_ToleratesWrongCatalogTime(t *testing.T) {
 func TestUpgrade_PreservesLockExpiry(t *testing.T) {
 	s := newTestSpace(t)
 	s.runScript("f=0")
-	s.now += 10 * day // of which the catalog counts one
+	s.now += 10 * day // the catalog time advances by only one day
 	s.mustApply(ann, s.lockOp("/f", "t", false))
 	s.now, s.clockSkew = testStartTime+day+hour/2, 9*day
 	s.upgrade()
@@ -119,8 +120,9 @@ func withEarlyAck(w Write) Write {
 	return w
 }
 
-// Of every row of the table in which something new is refused: promised at once, or after its
-// refusal, it stands in a folder, once, and all else is as it was.
+// This test covers every conflict case in which a Put or Mkdir is rejected. If the write is
+// acknowledged before commit, either from the start or after its rejection, its result appears in
+// the tree exactly once and nothing else changes.
 func TestEarlyAck_WriteIsNeverRejected(t *testing.T) {
 	for _, tt := range conflictCases {
 		s := newLevel2Space(t)
@@ -160,7 +162,8 @@ func TestEarlyAck_SurvivesPurgedDirectory(t *testing.T) {
 	s.wantTree("/f", "of a journal", "/d", "dir", "/d/g", "of a branch")
 }
 
-// One side has refused a write, and the other has kept the promise.
+// One side has rejected a write, while the other side has applied it as an early-acknowledged
+// write.
 func TestBranchWrites_MakeAckedWriteVisible(t *testing.T) {
 	s := newLevel2Space(t)
 	w := s.newWrite(bob, ifAbsent(buildPut("/f", "B"))(s))
@@ -256,7 +259,8 @@ func (s *testSpace) wantVersions(path, want string) {
 	checkInvariants(s.t, s.view())
 }
 
-// Whichever comes first, as a write or as a branch, and whatever the walls show.
+// The later change wins in either log order, whether it arrives as a write or through a branch
+// merge, and regardless of the wall clocks.
 func TestRecordFile_LastWriterWins(t *testing.T) {
 	for variant := range 8 {
 		s := newLevel2Space(t)
@@ -282,7 +286,8 @@ func TestRecordFile_LastWriterWins(t *testing.T) {
 	}
 }
 
-// Whether or not the others had the record, or one of the changes, and in whichever order the branch had them.
+// Both changes survive the merge, whether or not the target had the file or one of the changes, and
+// in whichever order the branch applied them.
 func TestBranchWrites_MergeBothConcurrentRecordChanges(t *testing.T) {
 	for variant := range 8 {
 		s := newLevel2Space(t)
@@ -412,7 +417,7 @@ func TestPurge_SkipsDirectoryWithUnseenFiles(t *testing.T) {
 	t.Error("ann's bytes are nowhere")
 }
 
-// The op is that of testSpace.SetPropsAndModTime.
+// The operation is the one that SetPropsAndModTime in package space builds to change a modification time.
 func TestEarlyAck_ModTimeChangeCreatesNoFile(t *testing.T) {
 	for _, conflicting := range []string{"-f", "f=new"} {
 		s := newLevel2Space(t)
@@ -459,7 +464,7 @@ func TestSearch_FindsConvertedNames(t *testing.T) {
 	}
 }
 
-// Bob's program still has the ETag of a version that went beside.
+// Bob's client still has the ETag of a version that became a conflict copy.
 func TestIfMatch_FollowsConflictCopyOnlyWithEarlyAck(t *testing.T) {
 	s := newLevel2Space(t)
 	s.runScript("f=0")

@@ -23,12 +23,13 @@ func newLevel2Space(t testing.TB) *testSpace {
 	return s
 }
 
-// upgrade switches the space, and lets it do all that is left.
+// upgrade upgrades the space to level 2 and runs all pending cleanup.
 func (s *testSpace) upgrade() {
 	s.level = 2
 	s.runCleanup()
 }
 
+// runCleanup applies Cleanup writes until no work is left, and returns how many it applied.
 func (s *testSpace) runCleanup() (steps int) {
 	for ; steps == 0 || s.view().NeedsCleanup(); steps++ {
 		s.mustApply("leader", Op{Kind: Cleanup})
@@ -37,7 +38,7 @@ func (s *testSpace) runCleanup() (steps int) {
 	return steps
 }
 
-// level2Writes has a write with each thing that level 2 brought.
+// level2Writes returns one write for each feature that level 2 introduced.
 func level2Writes() (ws []Write) {
 	id := WriteID{"box", 1, 2}
 	for _, w := range []Write{
@@ -87,7 +88,7 @@ func TestUpgrade_RequiresCommittedWrite(t *testing.T) {
 		t.Error("a repeat or a write that waits changed the state")
 	}
 	s.wantStatus(s.apply(s.newWrite(ann, Op{Kind: Remove, Name: "nothing"}).ForLevel(2)), NotFound)
-	s.runScript("ılık=1 ilik=2") // writes of level 1, by the rules of level 2
+	s.runScript("ılık=1 ilik=2") // level 1 writes follow the rules of level 2
 }
 
 func TestUpgrade_RenumbersCollidingNames(t *testing.T) {
@@ -113,8 +114,8 @@ func TestUpgrade_RenumbersCollidingNames(t *testing.T) {
 	}
 }
 
-// People go on while the names of a large space are converted: what they do is judged by
-// the names that are there, and nothing is overwritten.
+// Users keep writing while the names of a large space are converted. Their writes are checked
+// against the names that exist, and nothing is overwritten.
 func TestUpgrade_AllowsWritesDuringConversion(t *testing.T) {
 	base := newTestSpace(t)
 	for i := range upgradeConvertBatch {
@@ -168,8 +169,9 @@ func TestUpgrade_ConvertsNamesInBatches(t *testing.T) {
 	}
 }
 
-// Random histories switch somewhere. No bytes are lost, nothing promised is refused, a digest never stands
-// for two trees, also where some writes were left out, and a month later nothing is left over.
+// Random histories are upgraded to level 2 at some point. No content is lost, and no write that
+// must succeed is rejected. A digest never identifies two different trees, even if some writes are
+// left out. A month later, no retained data remains.
 func TestUpgrade_PreservesInvariantsInRandomHistories(t *testing.T) {
 	for seed := range uint64(12) {
 		log, trees := randomHistory(t, seed, 100, 1000), map[Digest]string{}
@@ -199,6 +201,8 @@ func TestUpgrade_PreservesInvariantsInRandomHistories(t *testing.T) {
 	}
 }
 
+// checkDigestsUnique returns a description of the subtree of dir. It fails the test if trees maps
+// the directory's digest to a different description.
 func (s *testSpace) checkDigestsUnique(dir Entry, trees map[Digest]string) (tree string) {
 	for _, e := range s.view().List(dir.Node, "", 1000) {
 		if tree += e.Name + e.Version.String() + string(e.Props["x"]); e.IsDir {
@@ -212,7 +216,7 @@ func (s *testSpace) checkDigestsUnique(dir Entry, trees map[Digest]string) (tree
 	return tree
 }
 
-// wantNothingRetained wants no row of what is not in the tree.
+// wantNothingRetained checks that no rows remain for nodes outside the live tree.
 func (s *testSpace) wantNothingRetained() {
 	s.t.Helper()
 	for _, table := range []byte{tableLocations, tableContents, tableDigests} {
@@ -250,7 +254,8 @@ func TestDigest_ChangesOnlyForAncestors(t *testing.T) {
 	}
 }
 
-// A box shows its own move; then the log puts an edit of that file in front of it.
+// A box shows its own uncommitted move, and then the log orders an edit of the moved file before
+// the move. The two resulting states must have different digests.
 func TestDigest_DependsOnPriorState(t *testing.T) {
 	for _, moved := range []string{"/a/b/f", "/a/b"} {
 		s := newLevel2Space(t)

@@ -2,15 +2,16 @@ package catalog
 
 import "strings"
 
-// MaxLocks is how many locks a space has at most, expired ones included until purged.
+// MaxLocks is the maximum number of locks in a space. Expired locks count until they are purged.
 const MaxLocks = 1000
 
+// lockOn returns the lock stored on a node and reports whether the lock is unexpired.
 func (t *txn) lockOn(n NodeID) (l Lock, active bool) {
 	ok := t.get(lockKey(n), &l)
 	return l, ok && l.Expires > t.meta.Time
 }
 
-// isLockedByOther reports whether another account's lock keeps this write from changing n.
+// isLockedByOther reports whether another account's lock prevents this write from changing n.
 func (t *txn) isLockedByOther(n NodeID) bool {
 	if t.meta.LockCount == 0 {
 		return false
@@ -19,7 +20,7 @@ func (t *txn) isLockedByOther(n NodeID) bool {
 	return ok
 }
 
-// findCoveringLock finds a lock in force that covers n and that match accepts.
+// findCoveringLock returns an active lock that covers n and satisfies match.
 func (t *txn) findCoveringLock(n NodeID, match func(Lock) bool) (Lock, bool) {
 	for m := n; ; {
 		if l, ok := t.lockOn(m); ok && (m == n || !l.Depth0) && match(l) {
@@ -33,7 +34,7 @@ func (t *txn) findCoveringLock(n NodeID, match func(Lock) bool) (Lock, bool) {
 	}
 }
 
-// isSubtreeLocked is locked for a node and all that is in it.
+// isSubtreeLocked is like isLockedByOther, but also checks everything below the entry.
 func (t *txn) isSubtreeLocked(e Entry) bool {
 	if t.meta.LockCount == 0 {
 		return false
@@ -41,7 +42,7 @@ func (t *txn) isSubtreeLocked(e Entry) bool {
 	return t.isLockedByOther(e.Node) || e.IsDir && t.hasLockInSubtree(e.Node, func(l Lock) bool { return l.Author != t.w.Author })
 }
 
-// hasLockInSubtree reports whether a lock in force on n or below it matches.
+// hasLockInSubtree reports whether an active lock on n or below it satisfies match.
 func (t *txn) hasLockInSubtree(n NodeID, match func(Lock) bool) bool {
 	for k, b := range t.tx.Scan([]byte{tableLocks}, nil) {
 		var l Lock
@@ -52,7 +53,7 @@ func (t *txn) hasLockInSubtree(n NodeID, match func(Lock) bool) bool {
 	return false
 }
 
-// setLock takes or refreshes a lock. It is exclusive, also within an account.
+// setLock takes or refreshes a lock. Locks are exclusive, even within one account.
 func (t *txn) setLock() Outcome {
 	e, at, ok := t.targetNode()
 	if !ok || !t.isLive(e.Node, at) {
@@ -72,15 +73,15 @@ func (t *txn) setLock() Outcome {
 	case !hasLock && t.meta.LockCount >= MaxLocks:
 		return t.reject(LimitExceeded)
 	}
-	t.dropLock(e.Node) // an expired one, or the one to refresh
-	if !t.isLevel1() { // its author's clock tells for how long, not until when
+	t.dropLock(e.Node) // an expired lock, or the one being refreshed
+	if !t.isLevel1() { // the author's clock determines only the duration
 		l.Expires = t.acceptedTime() + min(max(l.Expires-t.w.Time, 0), day)
 	}
 	t.putLock(l)
 	return t.outcomeFor(Done, e)
 }
 
-// putLock stores a lock on a node that has none.
+// putLock stores a lock on a node that has no lock.
 func (t *txn) putLock(l Lock) {
 	key := lockKey(l.Node)
 	t.tx.Put(key, encode(l))
@@ -89,8 +90,9 @@ func (t *txn) putLock(l Lock) {
 	t.scheduleExpiry(l.Expires, key)
 }
 
-// detachLocks ends the locks on a node and below it, before it leaves its place, and returns them
-// with their paths: a lock belongs to its place (RFC 4918 §7.6). At level 1 they go along.
+// detachLocks removes the locks on a node and its subtree before the node leaves its location, and
+// returns them with their paths. A lock belongs to its path, not to the node (RFC 4918 §7.6). At
+// level 1, locks move with their nodes instead.
 func (t *txn) detachLocks(n NodeID) (detached []Lock) {
 	if t.isLevel1() || t.meta.LockCount == 0 {
 		return nil
@@ -105,7 +107,7 @@ func (t *txn) detachLocks(n NodeID) (detached []Lock) {
 	return detached
 }
 
-// reattachLocks gives lifted locks to what stands at their places now.
+// reattachLocks puts detached locks on the nodes that are at their paths after the operation.
 func (t *txn) reattachLocks(detached []Lock) {
 	for _, l := range detached {
 		e, ok := Entry{}, l.Expires > t.meta.Time
@@ -122,7 +124,7 @@ func (t *txn) reattachLocks(detached []Lock) {
 	}
 }
 
-// unlock ends the lock that has the token.
+// unlock releases the lock that has the operation's token.
 func (t *txn) unlock() Outcome {
 	b := t.tx.Get(lockTokenKey(t.op.Lock.Token))
 	if len(b) != len(Root) {
@@ -142,7 +144,7 @@ func (t *txn) unlock() Outcome {
 	return t.outcomeFor(Done, e)
 }
 
-// dropLock ends the lock on a node, if there is one.
+// dropLock deletes the lock on a node, if there is one.
 func (t *txn) dropLock(n NodeID) {
 	var l Lock
 	if t.meta.LockCount == 0 || !t.get(lockKey(n), &l) {
@@ -153,7 +155,7 @@ func (t *txn) dropLock(n NodeID) {
 	t.meta.LockCount--
 }
 
-// allLocks returns the locks that are stored, those that have ended too.
+// allLocks returns all stored locks, including expired ones.
 func (v View) allLocks() (list []Lock) {
 	for k, b := range v.Reader.Scan([]byte{tableLocks}, nil) {
 		var l Lock
@@ -163,8 +165,8 @@ func (v View) allLocks() (list []Lock) {
 	return list
 }
 
-// Locks returns the locks in force on nodes that are there, for somebody who has that time
-// and date. Level 1 knows the time of its last write alone.
+// Locks returns the active locks on live nodes, as seen by a caller whose catalog time and date are
+// given by now. At level 1, the time of the last write is used instead of now.
 func (v View) Locks(now Clock) (list []Lock) {
 	if last := v.Clock(); v.Level() < 2 {
 		now = last

@@ -8,12 +8,12 @@ import (
 	"unicode/utf8"
 )
 
-// conflictCopyName returns the name under which a write's content stands beside another
-// that has its name: "name (kept at Oak Street, 12 Nov).ext". try counts from 1.
+// conflictCopyName returns the name of a conflict copy, such as "name (kept at Oak Street, 12
+// Nov).ext". The attempt argument counts from 1.
 func conflictCopyName(name, houseName string, at int64, attempt int) string {
 	stem, ext := splitExt(name)
 	if i := strings.LastIndex(stem, conflictCopyMarker); i > 0 && strings.HasSuffix(stem, ")") {
-		stem = stem[:i] // not one mark behind the other
+		stem = stem[:i] // replace an earlier suffix instead of adding another
 	}
 	suffix := strings.Builder{}
 	suffix.WriteString(conflictCopyMarker)
@@ -28,9 +28,11 @@ func conflictCopyName(name, houseName string, at int64, attempt int) string {
 	return truncateName(stem, MaxNameLen-suffix.Len()-len(ext)) + suffix.String() + ext
 }
 
+// conflictCopyMarker starts the suffix that marks a file name as a conflict copy.
 const conflictCopyMarker = " (kept"
 
-// sanitizeNameRune drops what a name may not have.
+// sanitizeNameRune is a mapping for strings.Map that replaces or drops the characters that a name
+// may not contain.
 func sanitizeNameRune(r rune) rune {
 	switch {
 	case r == '/':
@@ -41,7 +43,8 @@ func sanitizeNameRune(r rune) rune {
 	return r
 }
 
-// splitExt splits off an ending like ".jpg"; a name that is all ending has none.
+// splitExt splits off a file extension such as ".jpg". A name that consists only of an extension is
+// treated as having none.
 func splitExt(name string) (stem, ext string) {
 	i := strings.LastIndexByte(name, '.')
 	if i <= 0 || len(name)-i > 16 || strings.ContainsRune(name[i:], ' ') {
@@ -50,7 +53,7 @@ func splitExt(name string) (stem, ext string) {
 	return name[:i], name[i:]
 }
 
-// truncateName shortens s to at most n bytes between two characters.
+// truncateName shortens s to at most n bytes without splitting a character.
 func truncateName(s string, n int) string {
 	if len(s) <= n {
 		return s

@@ -24,9 +24,9 @@ func TestFoldLevel1_IgnoresCase(t *testing.T) {
 	}
 }
 
-// TestFoldLevel1_TableIsUnchanged: names are keys by their folded form, so a Go release that
-// folds other characters would make boxes disagree. If this fails after an update,
-// the catalog needs its own table of the old version and a new format level.
+// Names are keyed by their folded form, so boxes would disagree if a Go release changed the
+// folding. If this test fails after a Go update, the catalog needs its own copy of the old table
+// and a new format level.
 func TestFoldLevel1_TableIsUnchanged(t *testing.T) {
 	h := sha256.New()
 	for r := range rune(utf8.MaxRune + 1) {
@@ -40,10 +40,11 @@ func TestFoldLevel1_TableIsUnchanged(t *testing.T) {
 	}
 }
 
-// The same for level 2, whose names are one where Unicode's full case folding makes them one.
+// This test pins the folding table of level 2, at which two names are equal if Unicode full case
+// folding makes them equal.
 func TestFoldLevel2_TableIsUnchanged(t *testing.T) {
 	h, full := sha256.New(), cases.Fold()
-	for r := range rune(0x20000) { // no letter above has a case
+	for r := range rune(0x20000) { // no higher code point has a case
 		name := string(r)
 		got := foldName(name)
 		if got != foldName(got) || got != foldName(full.String(name)) {
@@ -57,7 +58,7 @@ func TestFoldLevel2_TableIsUnchanged(t *testing.T) {
 	}
 }
 
-// TestListCursorBefore_DirectlyPrecedesName: a list that begins behind Before has at its top what is in the way of a name.
+// A listing that starts after ListCursorBefore(name) begins with the entry that occupies the name.
 func TestListCursorBefore_DirectlyPrecedesName(t *testing.T) {
 	check := func(name string) {
 		t.Helper()
@@ -65,7 +66,8 @@ func TestListCursorBefore_DirectlyPrecedesName(t *testing.T) {
 		if key := foldNameLevel1(name); from >= key {
 			t.Fatalf("%q: begins at %q, behind it", name, from)
 		}
-		// A name that is less by its last letter stands before the beginning.
+		// No other name may sort between the cursor and the name, not even one that differs only in
+		// its last letter.
 		for _, other := range []string{"a", "A", "readme", "Readmd", "i", "ı", "z"} {
 			if key, other := foldNameLevel1(name), foldNameLevel1(other); other > from && other < key {
 				t.Errorf("%q: %q is between", name, other)

@@ -1,7 +1,7 @@
 package catalog
 
-// HasPendingPurge reports whether Contents has some of what has ended, which the next Tidies take away.
-// At level 1 none come.
+// HasPendingPurge reports whether [View.Contents] still includes purged content that upcoming
+// Cleanup writes will delete. It is always false at level 1, which has no Cleanup writes.
 func (v View) HasPendingPurge() bool {
 	m := v.readMeta()
 	return m.Level >= 2 && m.PurgeQueueLen > 0

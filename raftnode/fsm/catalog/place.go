@@ -5,20 +5,20 @@ import (
 	"encoding/hex"
 )
 
-// maxConflictNameAttempts is how many numbered names are tried.
+// maxConflictNameAttempts is how many numbered conflict copy names are tried.
 const maxConflictNameAttempts = 1000
 
-// targetDir is a directory that is there, or can be made again: a directory that was
-// removed while somebody put something into it is made anew, without what was
-// removed with it.
+// targetDir is a destination directory that exists or can be recreated. If a directory was removed
+// while a user was putting something into it, it is created again without its removed contents.
 type targetDir struct {
 	dir        NodeID
-	missing    []string // to make below dir, one in the other
-	depth      int      // names in its path
-	isFallback bool     // a file has the name of a directory: dir is as near as can be
+	missing    []string // nested directories to create below dir
+	depth      int      // number of names in the path
+	isFallback bool     // a file blocks the path, and dir is the nearest usable directory
 }
 
-// resolveTargetDir finds the place of directory d; NotFound or NotDirectory.
+// resolveTargetDir returns the destination that corresponds to directory d. The status is NotFound
+// or NotDirectory on failure, and zero otherwise.
 func (t *txn) resolveTargetDir(d NodeID) (targetDir, Status) {
 	n, at, ok := t.resolveAlias(d)
 	if !ok {
@@ -27,9 +27,9 @@ func (t *txn) resolveTargetDir(d NodeID) (targetDir, Status) {
 	if !at.IsDir {
 		return targetDir{}, NotDirectory
 	}
-	var names []string // from d upwards
-	topRemoved := -1   // the highest of them that was removed
-	top := n           // where that one was
+	var names []string // from d up to the root
+	topRemoved := -1   // index of the topmost removed directory
+	top := n           // parent of that directory
 	for i := 0; n != Root; i++ {
 		names = append(names, at.Name)
 		if at.RemovedAt != 0 {
@@ -58,7 +58,7 @@ func (t *txn) resolveTargetDir(d NodeID) (targetDir, Status) {
 	return s, 0
 }
 
-// createMissingDirs makes what is missing and returns the directory.
+// createMissingDirs creates the missing directories of s and returns the innermost directory.
 func (t *txn) createMissingDirs(s targetDir) NodeID {
 	dir := s.dir
 	for i, name := range s.missing {
@@ -73,8 +73,9 @@ func (t *txn) createMissingDirs(s targetDir) NodeID {
 	return dir
 }
 
-// findFreeName returns a name for something that is to be called name in dir: that name,
-// or one beside it. If same accepts what has such a name already, that is returned.
+// findFreeName returns a name under which an entry can be stored in dir: the wanted name if it is
+// free, or else a conflict copy name. If an existing entry has one of the names tried and same
+// accepts it, findFreeName returns that entry too.
 func (t *txn) findFreeName(dir NodeID, name string, same func(Entry) bool) (string, *Entry) {
 	candidate := name
 	for i := 1; ; i++ {
@@ -93,13 +94,13 @@ func (t *txn) findFreeName(dir NodeID, name string, same func(Entry) bool) (stri
 	}
 }
 
-// linkEntry writes an entry at its place, which is free or its own.
+// linkEntry stores an entry and its location. The name must be free or already belong to the entry.
 func (t *txn) linkEntry(e Entry) {
 	t.tx.Put(locationKey(e.Node), encode(nodeLocation{Dir: e.Dir, Name: e.Name, IsDir: e.IsDir}))
 	t.updateEntry(e)
 }
 
-// updateEntry writes an entry that stays where it is.
+// updateEntry stores an entry whose location does not change.
 func (t *txn) updateEntry(e Entry) {
 	b := encode(e)
 	t.tx.Put(t.nameKeyFor(e.Dir, e.Name), b)
@@ -110,14 +111,14 @@ func (t *txn) updateEntry(e Entry) {
 	}
 }
 
-// unlinkEntry takes a name out of a directory.
+// unlinkEntry deletes a name from a directory.
 func (t *txn) unlinkEntry(dir NodeID, name string) {
 	key := t.nameKeyFor(dir, name)
 	t.tx.Delete(key)
 	t.markDirty(dir, key)
 }
 
-// moveToTrash removes an entry, and with it what is in it. It stays restorable.
+// moveToTrash moves an entry and its subtree to the trash, from where they can be restored.
 func (t *txn) moveToTrash(e Entry) {
 	t.unlinkEntry(e.Dir, e.Name)
 	t.adjustStats(e, -1)
@@ -138,8 +139,9 @@ func (t *txn) putTrashEntry(r TrashEntry) {
 	t.scheduleExpiry(r.Time+RetentionPeriod, key)
 }
 
-// restoreFromTrash puts a node that was removed, or is inside a removed directory, under
-// name in a place. It returns the entry and whether it has that name there.
+// restoreFromTrash restores a node that was removed, or is inside a removed directory, to the given
+// destination and name. It returns the entry and reports whether the node got exactly that location
+// and name.
 func (t *txn) restoreFromTrash(e Entry, at nodeLocation, s targetDir, name string) (Entry, bool) {
 	if at.RemovedAt != 0 {
 		t.tx.Delete(trashKey(at.RemovedAt, e.Node))
@@ -155,7 +157,7 @@ func (t *txn) restoreFromTrash(e Entry, at nodeLocation, s targetDir, name strin
 	return e, e.Name == name && !s.isFallback
 }
 
-// originalDir returns where a node that is gone would come back.
+// originalDir returns the directory into which a removed node would be restored.
 func (t *txn) originalDir(at nodeLocation) targetDir {
 	s, status := t.resolveTargetDir(at.Dir)
 	if status != 0 {
@@ -164,6 +166,7 @@ func (t *txn) originalDir(at nodeLocation) targetDir {
 	return s
 }
 
+// adjustStats adds an entry to the totals of the space (by is +1) or subtracts it (by is -1).
 func (t *txn) adjustStats(e Entry, by int64) {
 	if e.IsDir {
 		t.meta.Stats.Dirs += by
@@ -173,7 +176,7 @@ func (t *txn) adjustStats(e Entry, by int64) {
 	t.meta.Stats.Bytes += by * e.Size
 }
 
-// isInSubtree reports whether n is top or below it.
+// isInSubtree reports whether n is top or a descendant of top.
 func (t *txn) isInSubtree(n, top NodeID) bool {
 	for n != top {
 		at, ok := t.locationOf(n)
@@ -185,14 +188,15 @@ func (t *txn) isInSubtree(n, top NodeID) bool {
 	return true
 }
 
-// writeRedirect says where the content of a write is, if not in a version of its own of
-// the node that the write named or made.
+// writeRedirect records where the content of a write is stored, if it did not become a version of
+// its own in the node that the write named or created.
 type writeRedirect struct {
 	Node    NodeID  `cbor:"1,keyasint"`
 	Version WriteID `cbor:"2,keyasint"`
 }
 
-// recordRedirect remembers where this write's content is, for later writes that build on it.
+// recordRedirect records that the content of this write is stored in e, for later writes that build
+// on it.
 func (t *txn) recordRedirect(e Entry) { t.recordRedirectFor(t.w.ID, e) }
 
 func (t *txn) recordRedirectFor(id WriteID, e Entry) {
@@ -201,7 +205,7 @@ func (t *txn) recordRedirectFor(id WriteID, e Entry) {
 	t.scheduleExpiry(t.meta.Time+RetentionPeriod, key)
 }
 
-// reuseExisting remembers that the node which this write would have made is e.
+// reuseExisting records that e takes the place of the node that this write would have created.
 func (t *txn) reuseExisting(e Entry) {
 	if NodeIDFor(t.w.ID) != e.Node {
 		t.addAlias(e.Node)
@@ -209,16 +213,17 @@ func (t *txn) reuseExisting(e Entry) {
 	}
 }
 
-// addAlias has whoever means the node that this write would have made find n.
+// addAlias makes references to the node that this write would have created resolve to n.
 func (t *txn) addAlias(n NodeID) {
 	key := aliasKey(NodeIDFor(t.w.ID))
 	t.tx.Put(key, n[:])
 	t.scheduleExpiry(t.meta.Time+RetentionPeriod, key)
 }
 
-// targetNode returns the node that the op means: Node, or what has the name when there
-// is none; and if Node has another version than the author saw, the node where
-// that version landed. There t.base is what the version now is.
+// targetNode returns the node that the operation applies to. This is op.Node or, if that is zero,
+// the entry with the operation's name. If that node has a different version than the author saw,
+// targetNode returns the node in which the author's version was stored, and sets t.baseWrite to the
+// ID of that version there.
 func (t *txn) targetNode() (e Entry, at nodeLocation, ok bool) {
 	n := t.op.Node
 	if n == Root && t.op.Name != "" {

@@ -2,8 +2,8 @@ package catalog
 
 import "maps"
 
-// setProps changes the dead properties of a node. They are not content: of two
-// that come together the later stays.
+// setProps changes the WebDAV dead properties of a node. Properties are not content, so the later
+// of two concurrent changes wins.
 func (t *txn) setProps() Outcome {
 	e, at, ok := t.targetNode()
 	switch {
@@ -24,7 +24,8 @@ func (t *txn) setProps() Outcome {
 	return t.outcomeFor(Done, e)
 }
 
-// applyPropChanges returns the properties that the op makes of old ones; those, and false, when they would be too many.
+// applyPropChanges returns the result of applying the operation's property changes to old. If the
+// result would exceed the limits, it returns old and false.
 func (t *txn) applyPropChanges(old map[string][]byte) (map[string][]byte, bool) {
 	if len(t.op.ChangedProps) == 0 {
 		return t.op.Props, true
@@ -44,7 +45,7 @@ func (t *txn) applyPropChanges(old map[string][]byte) (map[string][]byte, bool) 
 	return all, true
 }
 
-// PropsWithinLimits reports whether one node can have the properties.
+// PropsWithinLimits reports whether the properties are within the limits for one node.
 func PropsWithinLimits(props map[string][]byte) bool {
 	size := 0
 	for name, value := range props {

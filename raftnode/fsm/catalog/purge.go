@@ -5,21 +5,23 @@ import (
 	"slices"
 )
 
-// purgeBatchSize bounds how many records one write purges: nobody should wait long for
-// a write because somebody removed a large directory a month ago.
+// purgeBatchSize limits how many rows one purge step deletes. A write must not be slow because a
+// user removed a large directory a month ago.
 const purgeBatchSize = 32
 
-// purgeStepsPerCleanup is for how many writes a Tidy or a Purge purges.
+// purgeStepsPerCleanup is how many purge steps a Cleanup or Purge write performs. An ordinary write
+// performs one.
 const purgeStepsPerCleanup = 32
 
-// NeedsCleanup reports whether a Tidy has something to do at once.
+// NeedsCleanup reports whether a Cleanup write would have work to do immediately.
 func (v View) NeedsCleanup() bool {
 	m := v.readMeta()
 	return m.ConvertCursor != nil || m.PurgeQueueLen > 0 || m.NextExpiry != 0 && m.NextExpiry <= m.Time
 }
 
-// NextCleanupTime returns the catalog's time at which the next Tidy should come; false when nothing waits
-// for its end. One comes every day then, so that no start of a box loses time.
+// NextCleanupTime returns the catalog time at which the next Cleanup write is due. It returns false
+// if nothing is waiting to expire. While something is waiting, a Cleanup is due every day, so that
+// no catalog time is lost when a box restarts.
 func (v View) NextCleanupTime() (int64, bool) {
 	m := v.readMeta()
 	if v.NeedsCleanup() {
@@ -28,14 +30,14 @@ func (v View) NextCleanupTime() (int64, bool) {
 	return m.Time + maxClockJump, m.NextExpiry != 0
 }
 
-// cleanup takes a large step of what is left to do.
+// cleanup does a large batch of the pending name conversion and purging.
 func (t *txn) cleanup() Outcome {
 	t.convertNames(cleanupConvertBatch)
 	return t.applyPurge()
 }
 
-// applyPurge ends rows of the removed, or files inside them, before their time. What is not there
-// as the author saw it is passed over.
+// applyPurge permanently deletes trash entries, or files inside them, before they expire. It skips
+// items that have changed since the author saw them.
 func (t *txn) applyPurge() Outcome {
 	t.purgeByRefs(t.op.PurgeRefs)
 	for range purgeStepsPerCleanup {
@@ -44,7 +46,7 @@ func (t *txn) applyPurge() Outcome {
 	return Outcome{Status: Done}
 }
 
-// purgeStep drops what has been kept long enough, a few records at a time.
+// purgeStep deletes a small batch of expired rows and continues the purge of queued nodes.
 func (t *txn) purgeStep() {
 	if t.meta.NextExpiry != 0 && t.meta.NextExpiry <= t.meta.Time {
 		t.purgeExpired()
@@ -71,7 +73,7 @@ func (t *txn) purgeExpired() {
 	}
 }
 
-// dropRow ends the record at key, whose time is over.
+// dropRow deletes the expired row at key.
 func (t *txn) dropRow(key []byte) {
 	switch key[0] {
 	case tableVersions:
@@ -88,14 +90,15 @@ func (t *txn) dropRow(key []byte) {
 		}
 	case tableLocks:
 		if l, active := t.lockOn(NodeID(key[1:])); !active && l.Token != "" {
-			t.dropLock(l.Node) // not one that was refreshed since
+			t.dropLock(l.Node) // a lock that was refreshed since stays
 		}
 	default:
 		t.tx.Delete(key)
 	}
 }
 
-// purgeNode ends a removed node for good. A directory is emptied first, step by step.
+// purgeNode permanently deletes a removed node. A directory is queued, so that it is emptied in
+// steps first.
 func (t *txn) purgeNode(e Entry) {
 	if e.IsDir {
 		t.queueForPurge(e.Node)
@@ -105,7 +108,8 @@ func (t *txn) purgeNode(e Entry) {
 	t.purgeFile(e)
 }
 
-// purgeFile ends a file's records, but for its name. At level 1 its older versions wait for their own dates.
+// purgeFile deletes the rows of a file, except for its name. At level 1, its old versions stay
+// until their own expiry times.
 func (t *txn) purgeFile(e Entry) {
 	t.tx.Delete(contentKey(e.Node))
 	t.tx.Delete(locationKey(e.Node))
@@ -115,7 +119,7 @@ func (t *txn) purgeFile(e Entry) {
 	}
 }
 
-// queueForPurge has later steps end what hangs on a node.
+// queueForPurge queues a node, so that later purge steps delete its children or old versions.
 func (t *txn) queueForPurge(n NodeID) {
 	if t.tx.Get(purgeQueueKey(n)) == nil {
 		t.tx.Put(purgeQueueKey(n), nil)
@@ -123,7 +127,7 @@ func (t *txn) queueForPurge(n NodeID) {
 	}
 }
 
-// purgeQueued takes a step with a node that ends.
+// purgeQueued performs one purge step on the first queued node.
 func (t *txn) purgeQueued() {
 	var n NodeID
 	for k := range t.tx.Scan([]byte{tablePurgeQueue}, nil) {
@@ -145,7 +149,7 @@ func (t *txn) purgeQueued() {
 	}
 }
 
-// purgeVersions ends some older versions of a file, and returns how many.
+// purgeVersions deletes a batch of a file's old versions and returns how many it deleted.
 func (t *txn) purgeVersions(file NodeID) int {
 	var keys [][]byte
 	for k := range t.tx.Scan(versionsPrefix(file), nil) {
@@ -159,7 +163,7 @@ func (t *txn) purgeVersions(file NodeID) int {
 	return len(keys)
 }
 
-// purgeChildren takes some entries out of a directory, and returns how many.
+// purgeChildren deletes a batch of a directory's entries and returns how many it deleted.
 func (t *txn) purgeChildren(dir NodeID) int {
 	var children []Entry
 	for e := range t.dirEntries(dir) {

@@ -2,14 +2,14 @@ package catalog
 
 import "redhen/raftnode/storage/manifest"
 
-// put makes a file or gives it new content.
+// put creates a file or replaces its content.
 func (t *txn) put() Outcome {
 	if t.op.Node == Root {
 		return t.putNew()
 	}
 	e, at, ok := t.targetNode()
 	if !ok {
-		return t.putNew() // purged, or its making was refused
+		return t.putNew() // the node was purged, or its creation was rejected
 	}
 	isLive := t.isLive(e.Node, at)
 	same := e.Size == t.op.Content.Size && !e.IsDir && t.contentOf(e).Equal(*t.op.Content)
@@ -23,7 +23,7 @@ func (t *txn) put() Outcome {
 	case t.op.LastWriterWins && isLive:
 		return t.putRecordFile(e)
 	case t.op.LastWriterWins:
-		return t.putNew() // it was removed, and another one may have its name by now
+		return t.putNew() // the file was removed, and another may have taken its name
 	case e.Version != t.baseWrite && !same:
 		// mutant: base as a number
 		// mutant: overwrite the rival
@@ -46,7 +46,7 @@ func (t *txn) put() Outcome {
 	return t.outcomeFor(status, e)
 }
 
-// putNew makes a file where the author saw none.
+// putNew creates a file at a location where the author saw none.
 func (t *txn) putNew() Outcome {
 	s, status := t.resolveTargetDir(t.op.Dir)
 	switch {
@@ -68,16 +68,16 @@ func (t *txn) putNew() Outcome {
 	return t.createFile(s, t.op.Name)
 }
 
-// putConflictCopy keeps a content beside the file that has changed since its author
-// looked, or that is gone meanwhile.
+// putConflictCopy stores the content as a conflict copy of a file that has changed, or has been
+// removed, since the author saw it.
 func (t *txn) putConflictCopy(e Entry, at nodeLocation) Outcome {
 	out := t.createFile(t.originalDir(at), e.Name)
 	out.Status = ConflictCopy
 	return out
 }
 
-// createFile makes a new file in a place, under the name or one beside it. A file with
-// the same name and bytes is that file.
+// createFile creates a file in the destination directory, under the given name or a conflict copy
+// name. If a file with the same name and content exists, that file is used instead.
 func (t *txn) createFile(s targetDir, name string) Outcome {
 	dir := t.createMissingDirs(s)
 	got, same := t.findFreeName(dir, name, func(e Entry) bool {
@@ -98,13 +98,13 @@ func (t *txn) createFile(s targetDir, name string) Outcome {
 	return t.outcomeFor(status, e)
 }
 
-// updateContent gives a file that is there a content and keeps the one it had. The same
-// bytes again are no new version.
+// updateContent replaces the content of a live file and keeps the previous content as an old
+// version. Identical content does not create a new version.
 func (t *txn) updateContent(e Entry, c manifest.Content, modTime int64) Entry {
 	old := t.contentOf(e)
 	e.ModTime = modTime
 	if t.op.Kind == Put && len(t.op.Props)+len(t.op.ChangedProps) > 0 {
-		e.Props, _ = t.applyPropChanges(e.Props) // the bytes matter more than properties that do not fit
+		e.Props, _ = t.applyPropChanges(e.Props) // store the content even if the properties do not fit
 	}
 	if !old.Equal(c) {
 		if !t.op.LastWriterWins {
@@ -119,7 +119,7 @@ func (t *txn) updateContent(e Entry, c manifest.Content, modTime int64) Entry {
 	return e
 }
 
-// archiveVersion keeps the content of an entry as an older version. An empty one is not worth it.
+// archiveVersion stores c as an old version of the entry. Empty content is not stored.
 func (t *txn) archiveVersion(e *Entry, c manifest.Content) {
 	if c.Size == 0 {
 		return
@@ -132,7 +132,7 @@ func (t *txn) archiveVersion(e *Entry, c manifest.Content) {
 	t.meta.Stats.RetainedBytes += c.Size
 }
 
-// restore brings back a node, an older version, or both.
+// restore restores a node from the trash, makes an old version current, or does both.
 func (t *txn) restore() Outcome {
 	n, at, ok := t.resolveAlias(t.op.Node)
 	e, known := t.entryByNode(n, at)
@@ -168,7 +168,8 @@ func (t *txn) restore() Outcome {
 	return t.outcomeFor(status, e)
 }
 
-// restoreDestination returns where a restored node goes; no name when that does not exist.
+// restoreDestination returns the directory and name for a restored node. The name is empty if the
+// requested directory does not exist.
 func (t *txn) restoreDestination(e Entry, at nodeLocation) (targetDir, string) {
 	if t.op.ToName == "" {
 		return t.originalDir(at), e.Name
@@ -180,7 +181,8 @@ func (t *txn) restoreDestination(e Entry, at nodeLocation) (targetDir, string) {
 	return s, t.op.ToName
 }
 
-// requestedVersion finds the version that a Restore names; true when it names none.
+// requestedVersion returns the version that a Restore names. It also returns true if the Restore
+// names no version.
 func (t *txn) requestedVersion(e Entry) (Version, bool) {
 	if t.op.RestoreVersion.IsZero() {
 		return Version{}, true
@@ -188,7 +190,7 @@ func (t *txn) requestedVersion(e Entry) (Version, bool) {
 	return t.findVersion(e, t.op.RestoreVersion)
 }
 
-// findVersion finds a version of a file.
+// findVersion returns the version of a file that has the given ID.
 func (t *txn) findVersion(e Entry, id WriteID) (Version, bool) {
 	if e.Version == id {
 		return Version{ID: e.Version, Content: t.contentOf(e), ModTime: e.ModTime}, true

@@ -2,8 +2,8 @@ package catalog
 
 import "cmp"
 
-// putRecordFile changes a record that is there. Of two changes that did not see each other the
-// one that was accepted later counts, and the other is an older version.
+// putRecordFile updates an existing record file. Of two concurrent changes, the one that was
+// accepted later wins, and the other becomes an old version.
 func (t *txn) putRecordFile(e Entry) Outcome { // mutant: the earlier change wins
 	isConcurrent := e.Version != t.baseWrite
 	if isConcurrent && cmp.Or(cmp.Compare(t.acceptedTime(), e.RecordChangedAt), t.w.ID.Compare(e.Version)) < 0 {
@@ -15,7 +15,8 @@ func (t *txn) putRecordFile(e Entry) Outcome { // mutant: the earlier change win
 		return t.outcomeFor(Done, e)
 	}
 	if !isConcurrent && e.RecordChangedAt != 0 && e.Changed/day == t.writeDate/day && !t.contentOf(e).Equal(*t.op.Content) {
-		// Of each day one older version stays: this one has no bytes left to be kept.
+		// Only one old version per day is kept. Dropping the current content here prevents it from
+		// being archived.
 		t.meta.Stats.Bytes -= e.Size
 		t.tx.Delete(contentKey(e.Node))
 		e.Size, e.Version, e.Author, e.Changed = 0, t.w.ID, t.w.Author, t.writeDate
@@ -27,7 +28,8 @@ func (t *txn) putRecordFile(e Entry) Outcome { // mutant: the earlier change win
 	return t.outcomeFor(Done, e)
 }
 
-// findRecordFile returns the file that a new record finds under its name, and has later writes find it, too.
+// findRecordFile returns the existing file that has the name of a new record file. It also adds an
+// alias, so that later writes find the same file.
 func (t *txn) findRecordFile(s targetDir) (Entry, bool) {
 	if !t.op.LastWriterWins || len(s.missing) > 0 || s.isFallback {
 		return Entry{}, false

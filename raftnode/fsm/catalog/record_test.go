@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// The table of records in DESIGN.md, beside that of files: both have seen the same, and ann's stands first in the log.
+// This test checks the conflict table for record files in DESIGN.md. As in the table for ordinary
+// files, both users saw the same state and ann's write comes first in the log.
 func TestRecordFile_FollowsConflictTable(t *testing.T) {
 	design, err := os.ReadFile("DESIGN.md")
 	if err != nil {
@@ -17,10 +18,10 @@ func TestRecordFile_FollowsConflictTable(t *testing.T) {
 	}
 	for _, tt := range []struct {
 		rule     string
-		exists   bool // with "0" in it
+		exists   bool // the file exists with content "0"
 		ann, bob opBuilder
 		status   Status
-		versions string // the one that counts, then older ones
+		versions string // the current version, then the old ones
 	}{
 		{"change, change: the later counts, the other is an older version", true, buildRecordPut("/r", "A"), buildRecordPut("/r", "B"), Done, "B A"},
 		{"new, new of one name: the same, and nothing stands beside", false, buildRecordPut("/r", "A"), buildRecordPut("/r", "B"), Done, "B A"},

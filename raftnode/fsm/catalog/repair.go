@@ -9,12 +9,16 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// LostAndFound is the directory at the top into which Repair puts what has lost its name or its place.
+// LostAndFound is the name of the top-level directory in which Repair puts nodes that have lost
+// their name or location.
 const LostAndFound = "lost+found"
 
-// Repair makes a state agree with itself of which any records are missing, or of an earlier day. What the others
-// tell is written again, as by writes of an incarnation that is used for nothing else, at a date. All locks end.
-// It returns the paths, without the first slash, of the files whose newest content is lost.
+// Repair makes a state consistent again after arbitrary rows were lost or reverted to older values.
+// It rebuilds what can be derived from the remaining rows. The rebuilt entries get the given date
+// and write IDs that follow by, whose incarnation must not be used for anything else. All locks are
+// released.
+//
+// Repair returns the paths, without the leading slash, of the files whose newest content is lost.
 func Repair(tx kv.Writer, by WriteID, date int64) (lost []string) {
 	w := &Write{ID: by, Time: date, Op: Op{ModTime: date}}
 	r := &repairTxn{txn: txn{View: View{tx}, tx: tx, w: w, op: &w.Op, writeDate: date}}
@@ -29,12 +33,14 @@ func Repair(tx kv.Writer, by WriteID, date int64) (lost []string) {
 	return lost
 }
 
+// repairTxn holds the state of one call to Repair.
 type repairTxn struct{ txn }
 
-// unknownSize is that of a file whose entry was written again and whose content is not there.
+// unknownSize is the size of a file whose entry was rebuilt and whose content is missing.
 const unknownSize = -1
 
-// forEachRow calls fn with the rows of a table as they are when their turn comes; it may write.
+// forEachRow calls fn for each row of a table, with the value that the row has at that moment. The
+// callback may modify the state.
 func (r *repairTxn) forEachRow(table byte, fn func(key, value []byte)) {
 	for from := []byte{table}; from != nil; {
 		var keys [][]byte
@@ -53,7 +59,8 @@ func (r *repairTxn) forEachRow(table byte, fn func(key, value []byte)) {
 	}
 }
 
-// forEachEntry calls fn with every entry but the root's, also the removed ones, and where it says that it is.
+// forEachEntry calls fn for every entry except the root's, including those in the trash. It passes
+// the location that the entry itself records.
 func (r *repairTxn) forEachEntry(fn func(key []byte, e Entry, at nodeLocation)) {
 	r.forEachRow(tableNames, func(k, b []byte) {
 		var e Entry
@@ -68,7 +75,8 @@ func (r *repairTxn) forEachEntry(fn func(key []byte, e Entry, at nodeLocation)) 
 	})
 }
 
-// recoverMeta finds level and time, and drops what need not be kept.
+// recoverMeta recovers the format level and the catalog time, and deletes the digests and locks,
+// which need not be kept.
 func (r *repairTxn) recoverMeta() {
 	r.meta = r.View.readMeta()
 	r.forEachRow(tableDigests, func(k, _ []byte) {
@@ -87,16 +95,17 @@ func (r *repairTxn) recoverMeta() {
 	for _, table := range []byte{tableLocks, tableLockTokens} {
 		r.forEachRow(table, func(k, _ []byte) { r.tx.Delete(k) })
 	}
-	r.tx.Put(metaKey(), encode(r.meta)) // the keys of names hang on it
+	r.tx.Put(metaKey(), encode(r.meta)) // name keys depend on the stored metadata
 }
 
-// hasEntryAt reports whether the entry of a node is where the node says.
+// hasEntryAt reports whether the entry of a node exists at the node's recorded location.
 func (r *repairTxn) hasEntryAt(n NodeID, at nodeLocation) bool {
 	e, ok := r.entryByNode(n, at)
 	return ok && e.Node == n && e.Name == at.Name && e.Dir == at.Dir
 }
 
-// rebuildLocations gives every entry its node; of two entries of one node, one goes.
+// rebuildLocations ensures that every entry has a location row. If two entries belong to the same
+// node, one of them is deleted.
 func (r *repairTxn) rebuildLocations() {
 	r.forEachEntry(func(key []byte, e Entry, recorded nodeLocation) {
 		at, ok := r.locationOf(e.Node)
@@ -112,14 +121,14 @@ func (r *repairTxn) rebuildLocations() {
 	})
 }
 
-// cancelPurge takes back that a node is being purged.
+// cancelPurge removes a node from the purge queue.
 func (r *repairTxn) cancelPurge(n NodeID) {
 	if r.tx.Get(purgeQueueKey(n)) != nil {
 		r.tx.Delete(purgeQueueKey(n))
 	}
 }
 
-// rebuildEntries gives every node its entry.
+// rebuildEntries ensures that every location row has an entry.
 func (r *repairTxn) rebuildEntries() {
 	r.forEachRow(tableLocations, func(k, _ []byte) {
 		n := NodeID(k[1:])
@@ -130,7 +139,7 @@ func (r *repairTxn) rebuildEntries() {
 	})
 }
 
-// recreateEntry writes a new entry for a node.
+// recreateEntry creates a new entry for a node.
 func (r *repairTxn) recreateEntry(n NodeID, at nodeLocation) {
 	r.w.ID.Seq++
 	r.cancelPurge(n)
@@ -146,7 +155,8 @@ func (r *repairTxn) recreateEntry(n NodeID, at nodeLocation) {
 	r.storeEntry(e, at.RemovedAt)
 }
 
-// storeEntry writes an entry and its node; among the removed, unless that time is zero.
+// storeEntry stores an entry and its location row. If removed is not zero, the entry goes into the
+// trash with that removal time.
 func (r *repairTxn) storeEntry(e Entry, removed int64) {
 	r.tx.Put(locationKey(e.Node), encode(nodeLocation{e.Dir, e.Name, e.IsDir, removed}))
 	if removed == 0 {
@@ -159,7 +169,7 @@ func (r *repairTxn) storeEntry(e Entry, removed int64) {
 	r.tx.Put(trashKey(removed, e.Node), encode(row))
 }
 
-// moveToLostAndFound enters a node in LostAndFound.
+// moveToLostAndFound creates an entry for a node in the LostAndFound directory.
 func (r *repairTxn) moveToLostAndFound(n NodeID, name string, isDir bool) {
 	dir, taken := r.entryByName(Root, LostAndFound)
 	if !taken {
@@ -173,7 +183,7 @@ func (r *repairTxn) moveToLostAndFound(n NodeID, name string, isDir bool) {
 	r.recreateEntry(n, nodeLocation{Dir: dir.Node, Name: name, IsDir: isDir})
 }
 
-// repairParents has every node lead to the root, or to something removed.
+// repairParents ensures that the parent chain of every node ends at the root or at a removed node.
 func (r *repairTxn) repairParents() {
 	r.forEachRow(tableLocations, func(k, _ []byte) {
 		var visited []NodeID
@@ -200,7 +210,7 @@ func (r *repairTxn) repairParents() {
 	})
 }
 
-// adoptOrphanContents makes a file of every content that has none.
+// adoptOrphanContents creates a file for every content row that has no node.
 func (r *repairTxn) adoptOrphanContents() {
 	r.forEachRow(tableContents, func(k, _ []byte) {
 		if n := NodeID(k[1:]); r.tx.Get(locationKey(n)) == nil {
@@ -209,7 +219,8 @@ func (r *repairTxn) adoptOrphanContents() {
 	})
 }
 
-// recoverContents gives a file whose content is lost the newest one that is left; without any, it goes.
+// recoverContents gives each file whose content is lost the newest content that remains. A file
+// with no remaining content is deleted.
 func (r *repairTxn) recoverContents() (lost []string) {
 	r.forEachEntry(func(key []byte, e Entry, at nodeLocation) {
 		var c manifest.Content
@@ -242,7 +253,8 @@ func (r *repairTxn) recoverContents() (lost []string) {
 	return lost
 }
 
-// newestOldVersion returns the newest of the older versions of a file, and the number of the next.
+// newestOldVersion returns the newest old version of a file and the number that the next old
+// version gets.
 func (r *repairTxn) newestOldVersion(n NodeID) (v Version, next uint32) {
 	for k, b := range r.tx.ScanReverse(versionsPrefix(n), nil) {
 		decode(k, b, &v)
@@ -251,7 +263,8 @@ func (r *repairTxn) newestOldVersion(n NodeID) (v Version, next uint32) {
 	return v, 0
 }
 
-// recount counts what the tables hold, and sees to it that what is kept has its end.
+// recount recomputes the totals from the tables and ensures that all retained data has an expiry
+// row.
 func (r *repairTxn) recount() {
 	r.meta.Stats, r.meta.LockCount, r.meta.PurgeQueueLen, r.meta.NextExpiry = Stats{}, 0, 0, 0
 	countRetained := func(key []byte, size, until int64) {

@@ -52,7 +52,8 @@ func TestRepair_RebuildsFromRemainingRows(t *testing.T) {
 	}
 }
 
-// Whatever records are missing or old, the tables agree afterwards, and stay so while people go on.
+// Whichever rows are missing or outdated, the tables are consistent after Repair and stay
+// consistent under further writes.
 func TestRepair_HandlesMissingAndOutdatedRows(t *testing.T) {
 	for seed := range uint64(60) {
 		log, rnd := randomHistory(t, seed, 150, int64(seed%3)*day/2), rand.New(rand.NewPCG(seed, 3))

@@ -10,22 +10,23 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// SearchKey is a name as it is searched: folded, with its directory.
+// SearchKey identifies an entry for searching, by its directory and its case-folded name.
 type SearchKey struct {
 	Dir  NodeID
 	Name string
 }
 
-// Compare orders keys as Search comes to them.
+// Compare orders keys in the order in which Search visits them.
 func (k SearchKey) Compare(other SearchKey) int {
 	return cmp.Or(bytes.Compare(k.Dir[:], other.Dir[:]), strings.Compare(k.Name, other.Name))
 }
 
-// keyNameOffset is where the folded name begins in a key of tableNames.
+// keyNameOffset is the offset of the folded name in a key of tableNames.
 const keyNameOffset = 1 + len(NodeID{})
 
-// Search returns at most limit files and directories whose names have all words of text, as
-// alphabet.Look finds them: the first by SearchKey.Compare. It reads all names; package sieve does not.
+// Search returns the first limit files and directories, in the order of [SearchKey.Compare], whose
+// names contain all words of text as matched by [collation.ParseQuery]. It reads all names in the
+// space; package nameindex avoids that.
 func (v View) Search(text string, limit int) []SearchResult {
 	wanted := collation.ParseQuery(text)
 	if wanted.IsEmpty() {
@@ -40,8 +41,8 @@ func (v View) Search(text string, limit int) []SearchResult {
 	})
 }
 
-// LookupKeys returns what stands at some keys, limit at most. It passes over those at which nothing
-// stands, or that are inside a removed directory.
+// LookupKeys returns the entries at the given keys, at most limit of them. It skips keys that have
+// no entry or are inside a removed directory.
 func (v View) LookupKeys(limit int, keys iter.Seq[SearchKey]) (list []SearchResult) {
 	if limit <= 0 {
 		return nil
@@ -64,7 +65,8 @@ func (v View) LookupKeys(limit int, keys iter.Seq[SearchKey]) (list []SearchResu
 	return list
 }
 
-// growResults returns the list with room for one more. Results are large, and append would copy many of them a dozen times.
+// growResults returns list with capacity for at least one more result. Results are large, and
+// append would copy many of them a dozen times.
 func growResults(list []SearchResult, limit int) []SearchResult {
 	if len(list) < cap(list) {
 		return list
@@ -72,8 +74,8 @@ func growResults(list []SearchResult, limit int) []SearchResult {
 	return slices.Grow(list, min(16+7*len(list), limit-len(list)))
 }
 
-// cachedDirPath returns the path of a directory with a slash at its end, and adds it to those that
-// are known. It is empty for one that cannot be reached from the root.
+// cachedDirPath returns the path of a directory with a trailing slash, and adds it to the cache
+// known. It returns "" for a directory that is not reachable from the root.
 func (v View) cachedDirPath(dir NodeID, known map[NodeID]string) string {
 	path, ok := known[dir]
 	if ok {
@@ -88,11 +90,13 @@ func (v View) cachedDirPath(dir NodeID, known map[NodeID]string) string {
 	return path
 }
 
-// encodedIsDirField is in the record of every Entry that is a directory, and by chance in few others.
+// encodedIsDirField is the encoding of a true IsDir field. It occurs in the row of every directory
+// entry, and by chance in a few other rows.
 const encodedIsDirField = "\x04\xf5"
 
-// WalkNames goes through the folded names from the root downwards, one directory after the other. Where enter
-// says no, it leaves out that directory and all below it. A name is good until the next one comes.
+// WalkNames yields the folded names in the space, one directory at a time, starting at the root. If
+// enter returns false for a directory, that directory and its subtree are skipped. A yielded name
+// is valid only until the next iteration.
 func (v View) WalkNames(enter func(NodeID, Digest) bool) iter.Seq2[NodeID, []byte] {
 	return func(yield func(NodeID, []byte) bool) {
 		var e Entry
@@ -117,7 +121,8 @@ func (v View) WalkNames(enter func(NodeID, Digest) bool) iter.Seq2[NodeID, []byt
 	}
 }
 
-// FoldedNames goes through the folded names in one directory, in their order. Each is good until the next one comes.
+// FoldedNames yields the folded names in one directory, in sorted order. A yielded name is valid
+// only until the next iteration.
 func (v View) FoldedNames(dir NodeID) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for k := range v.Reader.Scan(nameKey(dir, ""), nil) {

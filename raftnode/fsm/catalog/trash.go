@@ -8,22 +8,23 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// TrashRef names one row of the removed with all that ends with it, or a Piece. It has another if it was restored and
-// removed again, or if the log put more into it before its removal than a box apart could see.
+// TrashRef identifies a trash entry together with everything that would be purged with it, or a
+// single [TrashFile]. The reference changes if the entry is restored and removed again. It also
+// differs if the log put more into a directory before its removal than a partitioned box could see.
 type TrashRef struct {
 	Node            NodeID  `cbor:"1,keyasint"`
 	LocationVersion WriteID `cbor:"2,keyasint"`
 	ContentDigest   Digest  `cbor:"3,keyasint"`
 }
 
-// Ref returns how a Purge names the row.
+// Ref returns the reference by which a Purge identifies the entry.
 func (r TrashEntry) Ref() TrashRef {
 	e := r.Entry
 	return TrashRef{e.Node, e.LocationVersion, e.Digest.Extend([]byte(e.Version.String()))}
 }
 
-// ListTrash returns at most limit files and directories that can be restored, the
-// latest first, beginning behind the row that has the cursor from ("" for the first).
+// ListTrash returns at most limit files and directories that can be restored, latest removal first.
+// The listing starts after the entry whose cursor is from, or at the beginning if from is "".
 func (v View) ListTrash(from string, limit int) (list []TrashEntry) {
 	prefix := []byte{tableTrash}
 	start := prefix
@@ -45,8 +46,8 @@ func (v View) ListTrash(from string, limit int) (list []TrashEntry) {
 	return list
 }
 
-// ContentsUnder goes through the contents that end with a file or directory: its own, those of
-// all that is in it, and their older versions.
+// ContentsUnder yields the contents that purging a file or directory would delete: its own content,
+// the contents of its subtree, and their old versions.
 func (v View) ContentsUnder(n NodeID) iter.Seq[manifest.Content] {
 	return func(yield func(manifest.Content) bool) { v.yieldContents(n, yield) }
 }

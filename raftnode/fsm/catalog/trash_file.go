@@ -6,14 +6,16 @@ import (
 	"slices"
 )
 
-// TrashFile is a file that a Purge can end by itself: one that was removed, or is inside a removed directory.
+// TrashFile is a file that a Purge can delete individually: a removed file, or a file inside a
+// removed directory.
 type TrashFile struct {
 	Ref  TrashRef
-	Name string // behind that of the removed directory and those between, with slashes
-	Time int64  // the date of the removal
+	Name string // slash-separated path, starting at the removed entry
+	Time int64  // date of the removal
 }
 
-// TrashFiles returns at most limit of them, the earliest removed first; those of one directory by their names.
+// TrashFiles returns at most limit files from the trash, earliest removal first. The files of one
+// directory are ordered by name.
 func (v View) TrashFiles(limit int) (list []TrashFile) {
 	for k, b := range v.Reader.ScanReverse([]byte{tableTrash}, nil) {
 		var r TrashEntry
@@ -28,8 +30,9 @@ func (v View) TrashFiles(limit int) (list []TrashFile) {
 	return list
 }
 
-// fileRef names a file of the row. The mark holds while other files of it go, and no longer
-// once the file has changed or the row was restored.
+// fileRef returns the reference to one file of the trash entry. The reference stays valid while
+// other files of the entry are purged. It becomes invalid once the file changes or the entry is
+// restored.
 func (r TrashEntry) fileRef(file Entry) TrashRef {
 	m := TrashEntry{Entry: file}.Ref()
 	if r.Entry.IsDir {
@@ -38,7 +41,8 @@ func (r TrashEntry) fileRef(file Entry) TrashRef {
 	return m
 }
 
-// walkFiles goes through e, or all files below it, with their paths from its name on.
+// walkFiles yields e if it is a file, and otherwise all files below it. The paths start with the
+// name of e.
 func (v View) walkFiles(e Entry) iter.Seq2[string, Entry] {
 	return func(yield func(string, Entry) bool) { v.yieldFiles(e.Name, e, yield) }
 }
@@ -62,7 +66,8 @@ func (v View) hasFiles(dir Entry) bool {
 	return false
 }
 
-// trashEntryOf returns the row of the removed that is a node or has it inside; false when it lives, or has ended.
+// trashEntryOf returns the trash entry that is the given node or contains it. It returns false if
+// the node is live or has been purged.
 func (v View) trashEntryOf(n NodeID) (r TrashEntry, ok bool) {
 	for at, known := v.locationOf(n); known && n != Root; at, known = v.locationOf(n) {
 		if at.RemovedAt != 0 {
@@ -74,7 +79,8 @@ func (v View) trashEntryOf(n NodeID) (r TrashEntry, ok bool) {
 	return r, ok
 }
 
-// purgeByRefs ends what is as the marks say, and a removed directory with its last file.
+// purgeByRefs permanently deletes the items that still match their references. A removed directory
+// is deleted together with its last file.
 func (t *txn) purgeByRefs(refs []TrashRef) {
 	var partlyPurged []NodeID
 	for _, m := range refs {
@@ -93,13 +99,15 @@ func (t *txn) purgeByRefs(refs []TrashRef) {
 	}
 }
 
+// purgeTrashEntry permanently deletes a whole trash entry.
 func (t *txn) purgeTrashEntry(r TrashEntry) {
 	key := trashKey(r.Time, r.Entry.Node)
 	t.tx.Delete(expiryKey(r.Time+RetentionPeriod, key))
 	t.dropRow(key)
 }
 
-// purgeTrashFile ends a file inside a row if it is as the mark says, and reports whether it was.
+// purgeTrashFile permanently deletes a file inside a trash entry if the file matches the reference,
+// and reports whether it did.
 func (t *txn) purgeTrashFile(r TrashEntry, m TrashRef) bool {
 	at, _ := t.locationOf(m.Node)
 	e, ok := t.entryByNode(m.Node, at)

@@ -68,7 +68,8 @@ func TestPurge_SkipsUnseenTrashFiles(t *testing.T) {
 	s.wantTree("/d", "dir", "/d/edited", "2", "/d/new", "3")
 }
 
-// The mark of a directory is another once a piece of it has gone.
+// The reference to a removed directory changes once one of its files is purged, so the two purges
+// must be committed in order.
 func TestFootprint_FilePurgePrecedesDirectoryPurge(t *testing.T) {
 	s := newLevel2Space(t)
 	s.runScript("d/ d/f=0 d/g=1 -d")

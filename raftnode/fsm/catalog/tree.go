@@ -2,7 +2,7 @@ package catalog
 
 import "strings"
 
-// mkdir makes a directory. One of that name is used instead.
+// mkdir creates a directory. If a directory with that name exists, it is used instead.
 func (t *txn) mkdir() Outcome {
 	s, status := t.resolveTargetDir(t.op.Dir)
 	switch {
@@ -19,7 +19,7 @@ func (t *txn) mkdir() Outcome {
 	return t.createDir(s)
 }
 
-// createDir makes the directory in a place, under its name or one beside it.
+// createDir creates the directory in the destination, under its own name or a conflict copy name.
 func (t *txn) createDir(s targetDir) Outcome {
 	dir := t.createMissingDirs(s)
 	name, same := t.findFreeName(dir, t.op.Name, func(e Entry) bool { return e.IsDir })
@@ -38,7 +38,7 @@ func (t *txn) createDir(s targetDir) Outcome {
 	return t.outcomeFor(status, e)
 }
 
-// move gives a node another name or directory.
+// move renames a node or moves it to another directory.
 func (t *txn) move() Outcome {
 	e, at, ok := t.targetNode()
 	if !ok || e.Node == Root || !t.isLive(e.Node, at) {
@@ -46,7 +46,7 @@ func (t *txn) move() Outcome {
 	}
 	s, status := t.resolveTargetDir(t.op.ToDir)
 	if status == 0 && (len(s.missing) > 0 || s.isFallback) {
-		status = NotFound // it was removed: the node had better stay where it is
+		status = NotFound // the destination was removed, so the node should stay put
 	}
 	if status != 0 {
 		return t.reject(status)
@@ -68,7 +68,7 @@ func (t *txn) move() Outcome {
 		name, _ = t.findFreeName(s.dir, name, nil)
 	}
 	t.unlinkEntry(e.Dir, e.Name)
-	name, _ = t.findFreeName(s.dir, name, nil) // while names are converted, a second one may count as the same
+	name, _ = t.findFreeName(s.dir, name, nil) // during name conversion, a second name may collide
 	e.Dir, e.Name, e.LocationVersion = s.dir, name, t.w.ID
 	t.linkEntry(e)
 	t.reattachLocks(locks)
@@ -81,8 +81,10 @@ func (t *txn) move() Outcome {
 	return t.outcomeFor(ConflictCopy, e)
 }
 
-// moveTargetName returns the name that a move is to take: ToName, or the one beside it where the version has
-// landed that it replaces. So the saves of a program that renames follow each other, as edits do.
+// moveTargetName returns the name that a move should take. This is ToName, unless the version that
+// the move replaces was stored as a conflict copy, in which case it is the name of that copy.
+// Successive saves by a client that saves by renaming thus go to the same file, as successive edits
+// do.
 func (t *txn) moveTargetName(dir NodeID) string {
 	if t.op.OverwriteVersion == nil {
 		return t.op.ToName
@@ -96,22 +98,24 @@ func (t *txn) moveTargetName(dir NodeID) string {
 	return t.op.ToName
 }
 
-// canOverwrite reports whether a move removes what has the new name: not what its author never saw.
+// canOverwrite reports whether a move may remove the entry that has the destination name. A move
+// does not overwrite a version that its author never saw.
 func (t *txn) canOverwrite(target Entry) bool {
 	expected := writeRedirect{Version: target.Version}
 	if t.op.OverwriteVersion != nil && *t.op.OverwriteVersion != target.Version {
 		expected.Version = *t.op.OverwriteVersion
-		t.get(writeKey(tableRedirects, *t.op.OverwriteVersion), &expected) // the same bytes may be another version
+		t.get(writeKey(tableRedirects, *t.op.OverwriteVersion), &expected) // the same content may have another version ID
 	}
 	return t.op.Overwrite && target.Name == t.moveTargetName(target.Dir) && expected.Version == target.Version && !t.hasUnseenArrivals(target)
 }
 
-// checkMove judges a move of e to a place where target may stand; 0 allows it.
+// checkMove validates a move of e to a destination whose name is used by target if taken is true.
+// It returns 0 if the move is allowed.
 func (t *txn) checkMove(e Entry, s targetDir, target Entry, taken bool) Status {
 	replaces := taken && t.canOverwrite(target)
 	switch {
 	case !t.op.BaseWrite.IsZero() && e.LocationVersion != t.op.BaseWrite, !t.meetsCondition(e), taken && t.op.If.Absent:
-		return PreconditionFailed // somebody else moved it first, and knows where it is
+		return PreconditionFailed // another user moved the node first and knows where it is
 	case e.IsDir && t.isInSubtree(s.dir, e.Node), replaces && t.isInSubtree(e.Dir, target.Node):
 		return DirectoryCycle
 	case s.depth >= MaxPathDepth:
@@ -122,8 +126,8 @@ func (t *txn) checkMove(e Entry, s targetDir, target Entry, taken bool) Status {
 	return 0
 }
 
-// meetsCondition judges If.Match and If.Digest. What the author saw may have become another version
-// with the same bytes.
+// meetsCondition evaluates If.Match and If.Digest. It allows for the version that the author saw
+// having become another version with the same content.
 func (t *txn) meetsCondition(e Entry) bool {
 	if d := t.op.If.Digest; d != (Digest{}) && d != t.dirDigest(e.Node) {
 		return false
@@ -131,13 +135,13 @@ func (t *txn) meetsCondition(e Entry) bool {
 	m := t.op.If.Match
 	if m != nil && !t.isLevel1() && !t.w.EarlyAck && t.op.Node != Root {
 		if n, _, _ := t.resolveAlias(t.op.Node); n != e.Node {
-			return false // that version stands beside by now, and its author can still be told
+			return false // that version is a conflict copy, and its author can still be told
 		}
 	}
 	return m == nil || *m == e.Version || *m == t.op.BaseWrite && t.baseWrite == e.Version
 }
 
-// remove takes a node away. A file that has changed since its author looked stays.
+// remove moves a node to the trash. A file that has changed since the author saw it is not removed.
 func (t *txn) remove() Outcome {
 	e, at, ok := t.targetNode()
 	switch {

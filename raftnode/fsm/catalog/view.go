@@ -11,12 +11,12 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// MaxVersions is how many versions of a file View.Versions returns.
+// MaxVersions is the maximum number of versions that [View.Versions] returns for a file.
 const MaxVersions = 1000
 
-// View is what can be asked of a state. What it returns is the caller's own, and
-// outlives the Reader. A record that cannot be read ends the kv.Store's View with
-// kv.ErrDamaged.
+// View provides read-only queries on a catalog state. Results belong to the caller and remain valid
+// after the Reader is gone. A row that cannot be decoded aborts the enclosing [kv.Store.View] with
+// [kv.ErrDamaged].
 type View struct{ Reader kv.Reader }
 
 func (v View) get(key []byte, to any) bool {
@@ -28,7 +28,7 @@ func (v View) get(key []byte, to any) bool {
 	return true
 }
 
-// locationOf returns where n is.
+// locationOf returns the location of node n.
 func (v View) locationOf(n NodeID) (at nodeLocation, ok bool) {
 	if n == Root {
 		return nodeLocation{IsDir: true}, true
@@ -37,7 +37,8 @@ func (v View) locationOf(n NodeID) (at nodeLocation, ok bool) {
 	return at, ok
 }
 
-// resolveAlias returns the node that is used instead of n, if n was never made.
+// resolveAlias returns n and its location. If n was never created, it returns the node that is used
+// in its place.
 func (v View) resolveAlias(n NodeID) (NodeID, nodeLocation, bool) {
 	at, ok := v.locationOf(n)
 	if !ok {
@@ -49,13 +50,14 @@ func (v View) resolveAlias(n NodeID) (NodeID, nodeLocation, bool) {
 	return n, at, ok
 }
 
-// entryByName returns what has the name, or one that looks alike, in a directory.
+// entryByName returns the directory's entry that has the given name or one that folds to the same
+// key.
 func (v View) entryByName(dir NodeID, name string) (e Entry, ok bool) {
 	ok = v.get(v.nameKeyFor(dir, name), &e)
 	return e, ok
 }
 
-// entryByNode returns the entry of a node that is at at, without content.
+// entryByNode returns the entry of node n, whose location is at. The entry has no content.
 func (v View) entryByNode(n NodeID, at nodeLocation) (Entry, bool) {
 	if at.RemovedAt != 0 {
 		var r TrashEntry
@@ -76,14 +78,16 @@ func (v View) contentOf(e Entry) manifest.Content {
 	return c
 }
 
-// withContent returns an entry with its content or its digest.
+// withContent returns the entry with its content filled in, or with its digest if it is a
+// directory.
 func (v View) withContent(e Entry) Entry {
 	e = v.forListing(e)
 	e.Content = v.contentOf(e)
 	return e
 }
 
-// forListing returns an entry as lists have it.
+// forListing returns the entry in the form used in directory listings: with a directory's digest,
+// and with only the size of the content.
 func (v View) forListing(e Entry) Entry {
 	if e.IsDir {
 		e.Digest = v.dirDigest(e.Node)
@@ -92,14 +96,14 @@ func (v View) forListing(e Entry) Entry {
 	return e
 }
 
-// LookupFolded returns, as a list has it, what is in the way of a name in a directory: it has that
-// name, or one that counts as the same.
+// LookupFolded returns the entry that occupies a name in a directory, in the form used in listings.
+// The entry has that name or one that differs only in case.
 func (v View) LookupFolded(dir NodeID, name string) (Entry, bool) {
 	e, ok := v.entryByName(dir, name)
 	return v.forListing(e), ok && name != ""
 }
 
-// Lookup returns what has exactly this name in a directory.
+// Lookup returns the entry that has exactly the given name in a directory.
 func (v View) Lookup(dir NodeID, name string) (Entry, bool) {
 	e, ok := v.entryByName(dir, name)
 	if !ok || e.Name != name || name == "" {
@@ -108,8 +112,8 @@ func (v View) Lookup(dir NodeID, name string) (Entry, bool) {
 	return v.withContent(e), true
 }
 
-// Stat returns what stands at a path of names joined by "/"; slashes at both ends
-// do not matter, and "" is the root. ErrNotFound, ErrNotDirectory or ErrBadName.
+// Stat returns the entry at a slash-separated path. Leading and trailing slashes are ignored, and
+// "" is the root. The error is ErrNotFound, ErrNotDirectory or ErrBadName.
 func (v View) Stat(path string) (Entry, error) {
 	e, _ := v.entryByNode(Root, nodeLocation{IsDir: true})
 	path = strings.Trim(path, "/")
@@ -134,8 +138,8 @@ func (v View) Stat(path string) (Entry, error) {
 	return v.withContent(e), nil
 }
 
-// Node returns a file or directory that is neither removed itself nor inside a
-// removed directory.
+// Node returns the entry of a file or directory that is neither removed itself nor inside a removed
+// directory.
 func (v View) Node(n NodeID) (Entry, bool) {
 	n, at, ok := v.resolveAlias(n)
 	if !ok || !v.isLive(n, at) {
@@ -145,7 +149,7 @@ func (v View) Node(n NodeID) (Entry, bool) {
 	return v.withContent(e), ok
 }
 
-// isLive reports whether a node, which is at at, is reachable from the root.
+// isLive reports whether node n, whose location is at, is reachable from the root.
 func (v View) isLive(n NodeID, at nodeLocation) bool {
 	for n != Root {
 		if at.RemovedAt != 0 {
@@ -160,8 +164,8 @@ func (v View) isLive(n NodeID, at nodeLocation) bool {
 	return true
 }
 
-// Path returns the path of a node, beginning with "/". It is false when the node
-// or a directory above it is unknown; above a removed node it is the path it had.
+// Path returns the path of a node, starting with "/". For a removed node it returns the path that
+// the node had. It returns false if the node or one of its ancestors is unknown.
 func (v View) Path(n NodeID) (string, bool) {
 	n, at, ok := v.resolveAlias(n)
 	if !ok {
@@ -180,16 +184,17 @@ func (v View) Path(n NodeID) (string, bool) {
 	return path, true
 }
 
-// List returns at most limit entries of a directory, in the order of their folded
-// names, beginning behind the name after ("" for the first). Their Content has a
-// Size only: a list of many small files would carry all their bytes.
+// List returns at most limit entries of a directory, ordered by folded name. The listing starts
+// after the name after, or at the beginning if after is "". Only the Size of each Content is set,
+// because a listing of many small files would otherwise carry all their bytes.
 func (v View) List(dir NodeID, after string, limit int) []Entry {
 	dir, _, _ = v.resolveAlias(dir)
-	from := append(v.nameKeyFor(dir, after), 0) // a zero byte is in no name
+	from := append(v.nameKeyFor(dir, after), 0) // no name contains a zero byte
 	return v.collectEntries(v.Reader.Scan(nameKey(dir, ""), from), limit)
 }
 
-// ListReverse is List from the other end, beginning in front of the name before ("" for the last).
+// ListReverse is like [View.List] in descending order. The listing starts before the name before,
+// or at the end if before is "".
 func (v View) ListReverse(dir NodeID, before string, limit int) []Entry {
 	dir, _, _ = v.resolveAlias(dir)
 	var below []byte
@@ -204,7 +209,7 @@ func (v View) collectEntries(rows iter.Seq2[[]byte, []byte], limit int) (list []
 		if len(list) >= limit {
 			break
 		}
-		if len(list) == cap(list) { // entries are large: append would copy a thousand of them four times over
+		if len(list) == cap(list) { // entries are large, and append would copy 1,000 of them four times
 			list = slices.Grow(list, min(7*len(list)+16, limit-len(list)))
 		}
 		list = append(list, v.forListing(e))
@@ -212,12 +217,12 @@ func (v View) collectEntries(rows iter.Seq2[[]byte, []byte], limit int) (list []
 	return list
 }
 
-// dirEntries goes through what is in a directory, as it is stored.
+// dirEntries yields the entries of a directory as they are stored.
 func (v View) dirEntries(dir NodeID) iter.Seq[Entry] {
 	return decodeEntries(v.Reader.Scan(nameKey(dir, ""), nil))
 }
 
-// decodeEntries reads rows of tableNames, but for the root's own, which has the empty name.
+// decodeEntries decodes rows of tableNames. It skips the root's own row, which has the empty name.
 func decodeEntries(rows iter.Seq2[[]byte, []byte]) iter.Seq[Entry] {
 	return func(yield func(Entry) bool) {
 		var e Entry
@@ -229,7 +234,7 @@ func decodeEntries(rows iter.Seq2[[]byte, []byte]) iter.Seq[Entry] {
 	}
 }
 
-// Versions returns the versions of a file, the newest first, at most MaxVersions.
+// Versions returns at most MaxVersions versions of a file, newest first.
 func (v View) Versions(n NodeID) []Version {
 	n, at, ok := v.resolveAlias(n)
 	if !ok || at.IsDir {
@@ -253,7 +258,8 @@ func (v View) Versions(n NodeID) []Version {
 	return list
 }
 
-// PathsWithContent returns the paths of the files whose newest version is one of some contents that have chunks.
+// PathsWithContent returns the paths of the files whose current version is one of the given
+// contents. It only considers contents that have chunks.
 func (v View) PathsWithContent(contents map[manifest.Fingerprint]bool) (paths []string) {
 	for top := range v.dirEntries(Root) {
 		for path, e := range v.walkFiles(top) {
@@ -265,19 +271,19 @@ func (v View) PathsWithContent(contents map[manifest.Fingerprint]bool) (paths []
 	return paths
 }
 
-// Outcome returns what became of a write, as long as it is remembered.
+// Outcome returns the outcome of a write, as long as the outcome is still stored.
 func (v View) Outcome(id WriteID) (out Outcome, ok bool) {
 	ok = v.get(writeKey(tableOutcomes, id), &out)
 	return out, ok
 }
 
-// IsCommitted reports whether a write has used its ID up.
+// IsCommitted reports whether a write has been committed and has used up its ID.
 func (v View) IsCommitted(id WriteID) bool {
 	return id.Seq < v.DedupFloor(id) || v.Reader.Get(writeKey(tableOutcomes, id)) != nil
 }
 
-// Contents goes through every content that must be kept: of files, of their older
-// versions and of what was removed. A content may come more than once.
+// Contents yields every content that must be retained: those of files, of old versions and of the
+// trash. The same content may be yielded more than once.
 func (v View) Contents() iter.Seq[manifest.Content] {
 	return func(yield func(manifest.Content) bool) {
 		for k, b := range v.Reader.Scan([]byte{tableContents}, nil) {
@@ -295,7 +301,7 @@ func (v View) Contents() iter.Seq[manifest.Content] {
 	}
 }
 
-// Stats counts what the space holds.
+// Stats returns the totals of the space.
 func (v View) Stats() Stats { return v.readMeta().Stats }
 
 func (v View) readMeta() (m catalogMeta) {

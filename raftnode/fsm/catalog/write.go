@@ -16,27 +16,31 @@ const (
 	MaxWriteSize    = 1 << 20
 	MaxDependencies = 16
 	MaxNameLen      = 255
-	// MaxPathDepth is how many names a path may have when something is put there.
+	// MaxPathDepth is the maximum number of names in the path of a node at the time when it is put
+	// there.
 	MaxPathDepth = 64
-	// MaxPropsSize bounds the names and values of all properties of a node together.
+	// MaxPropsSize limits the total size of the names and values of a node's properties.
 	MaxPropsSize    = 64 << 10
 	MaxLockOwnerLen = 1 << 10
 	MaxLockTokenLen = 256
-	// MaxPurgeRefs is how many rows of the removed one Purge names.
+	// MaxPurgeRefs is the maximum number of trash references in one Purge.
 	MaxPurgeRefs = 256
-	// maxPropCount is how many properties a node has at most: package wire reads no longer map.
+	// maxPropCount is the maximum number of properties of a node. Package wire does not decode
+	// larger maps.
 	maxPropCount    = 1 << 12
 	maxHouseNameLen = 64
 	maxIDLen        = 64
 )
 
-// EncodeWrite checks w against all limits and encodes it; ErrInvalidWrite or ErrBadName.
+// EncodeWrite validates w against all limits and encodes it. A validation error wraps
+// ErrInvalidWrite or ErrBadName.
 func EncodeWrite(w Write) ([]byte, error) {
 	if err := w.check(); err != nil {
 		return nil, err
 	}
-	// Only where a name is made: the tables of normal forms grow with every
-	// Unicode version, and a box with older ones must still apply the write.
+	// Normalization is checked only here, where the write originates, and not when decoding. The
+	// normalization tables grow with every Unicode version, and a box with older tables must still
+	// be able to apply the write.
 	for _, name := range []string{w.Op.Name, w.Op.ToName, w.HouseName} {
 		if !norm.NFC.IsNormalString(name) {
 			return nil, fmt.Errorf("%w: %q is not in normal form C", ErrBadName, name)
@@ -52,7 +56,7 @@ func EncodeWrite(w Write) ([]byte, error) {
 	return b, nil
 }
 
-// DecodeWrite reads what EncodeWrite wrote and checks it again.
+// DecodeWrite decodes the output of EncodeWrite and validates it again.
 func DecodeWrite(b []byte) (Write, error) {
 	if len(b) > MaxWriteSize {
 		return Write{}, fmt.Errorf("%w: %d bytes", ErrInvalidWrite, len(b))
@@ -64,8 +68,8 @@ func DecodeWrite(b []byte) (Write, error) {
 	return w, w.check()
 }
 
-// CheckName refuses what cannot be the name of anything: "", ".", "..", more than
-// MaxNameLen bytes, invalid UTF-8, "/" and control characters.
+// CheckName returns an error if name is not a valid file or directory name. It rejects "", "." and
+// "..", names longer than MaxNameLen bytes, invalid UTF-8, slashes and control characters.
 func CheckName(name string) error {
 	switch {
 	case name == "" || name == "." || name == "..":
@@ -145,7 +149,8 @@ func (o *Op) checkProps() error {
 	return nil
 }
 
-// checkNames checks the names that the kind needs, and those that it has anyway.
+// checkNames validates the names that the operation kind requires, and any other names that are
+// set.
 func (o *Op) checkNames() error {
 	needsName := (o.Kind == Put || o.Kind == Mkdir) || o.Node == Root && (o.Kind == Move || o.Kind == Remove)
 	if o.Name != "" || needsName {
@@ -186,7 +191,7 @@ func (o *Op) checkKind() error {
 	return nil
 }
 
-// hasFieldOfOtherKind reports whether the op has a field of another kind.
+// hasFieldOfOtherKind reports whether the operation sets a field that belongs to a different kind.
 func (o *Op) hasFieldOfOtherKind() bool {
 	return o.Kind != Put && (o.Content != nil || o.LastWriterWins) ||
 		o.Kind != SetLock && o.Kind != Unlock && o.Lock != nil ||

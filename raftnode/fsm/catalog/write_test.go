@@ -20,7 +20,8 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// sampleWrites is a valid write of each kind with every field that it may have.
+// sampleWrites returns a valid write of each level 1 kind, with every level 1 field that the kind
+// allows.
 func sampleWrites() map[OpKind]Write {
 	id := WriteID{"12D3KooWbox", 0xfeed, 9}
 	base := WriteID{"12D3KooWother", 1, 2}
@@ -54,7 +55,7 @@ func TestEncodeWrite_RoundTrips(t *testing.T) {
 		if err != nil || !bytes.Equal(b, again) {
 			t.Errorf("kind %d: another encoding the second time (%v)", kind, err)
 		}
-		delete(w.Op.Props, "a") // an empty value may come back as nil or empty
+		delete(w.Op.Props, "a") // an empty value may decode as nil or as empty
 		delete(got.Op.Props, "a")
 		if d := cmp.Diff(w, got); d != "" {
 			t.Errorf("kind %d: %s", kind, d)
@@ -62,7 +63,7 @@ func TestEncodeWrite_RoundTrips(t *testing.T) {
 	}
 }
 
-// TestEncodeWrite_MatchesGolden guards what lies in logs and journals.
+// TestEncodeWrite_MatchesGolden pins the encoding that is stored in logs and journals.
 func TestEncodeWrite_MatchesGolden(t *testing.T) {
 	const want = "a701a3016b313244334b6f6f57626f780219feed0309027030313233343536373839616263646566031b000001a1cfa10a00046a4f616b2053747265" +
 		"65740581a3016b313244334b6f6f57626f780219feed0308060707a50104025001000000000000000000000000000000036161045002000000000000" +
@@ -190,7 +191,8 @@ func FuzzDecodeWrite(f *testing.F) {
 	})
 }
 
-// FuzzApply applies whatever bytes say to a small tree and checks the tables.
+// FuzzApply applies operations derived from the fuzz input to a small tree and checks the
+// invariants of the tables.
 func FuzzApply(f *testing.F) {
 	f.Add([]byte("put some bytes, move them, remove them"))
 	f.Add([]byte("Straße, ılık: записи второго уровня, 第二のレベル"))

@@ -6,7 +6,7 @@ import (
 	"redhen/provision/ident"
 )
 
-// createAccount makes an account, and its space when one comes along.
+// createAccount creates an account and, if space is not nil, the account's personal space.
 func (t *txn) createAccount(a Account, space *SpaceSpec) ResultCode {
 	switch {
 	case t.meta.AccountCount >= MaxAccounts:
@@ -37,13 +37,13 @@ func (t *txn) putAccount(a Account) {
 	t.put(accountKey(a.ID), a)
 }
 
-// isActiveAccount reports whether an account exists and is not removed.
+// isActiveAccount reports whether an account exists and has not been removed.
 func (v View) isActiveAccount(id ident.AccountID) bool {
 	a, ok := v.Account(id)
 	return ok && !a.Removed
 }
 
-// activeAccount returns an account that exists and is not removed.
+// activeAccount returns an account and reports whether it exists and has not been removed.
 func (t *txn) activeAccount(id ident.AccountID) (Account, bool) {
 	a, ok := t.Account(id)
 	return a, ok && !a.Removed
@@ -71,9 +71,9 @@ func (p *PutAccount) apply(t *txn) ResultCode {
 	return t.updateAccount(old, p.Account)
 }
 
-// updateAccount keeps what only the directory sets, and refuses what never
-// changes: the login name (devices are bound to it), and the key that the roster
-// knows an active box's keeper by.
+// updateAccount replaces old with a, but preserves the fields that only the state machine sets. It
+// rejects changes to the login name, because app passwords are bound to it. It also rejects changes
+// to the key by which the roster knows the keeper of an active box.
 func (t *txn) updateAccount(old, a Account) ResultCode {
 	switch {
 	case a.Name != old.Name:
@@ -85,7 +85,7 @@ func (t *txn) updateAccount(old, a Account) ResultCode {
 		if s, ok := t.Space(a.Space); a.Space != 0 && (!ok || s.Owner != a.ID) {
 			return NotFound
 		} else if s.requiredLevel() > 1 || len(t.ShareLinks(s.ID)) > 0 {
-			return Invalid // Invariant: nobody's own files come to lie where others look.
+			return Invalid // Invariant: personal files never end up in a shared space.
 		}
 	}
 	a.AppPasswords, a.Created, a.Removed, a.InvitedBy = old.AppPasswords, old.Created, false, old.InvitedBy
@@ -155,7 +155,8 @@ func (d *RemoveAppPassword) apply(t *txn) ResultCode {
 	return Done
 }
 
-// appPasswordIndex returns the place of a device in the list, -1 when it is not there.
+// appPasswordIndex returns the index of an app password in the account's list, or -1 if it is not
+// there.
 func (a *Account) appPasswordIndex(id string) int {
 	for i := range a.AppPasswords {
 		if a.AppPasswords[i].ID == id {
@@ -197,7 +198,7 @@ func (t *txn) dropInvite(hash [32]byte, known bool) ResultCode {
 	return Done
 }
 
-// dropExpiredInvites makes room when all places are taken.
+// dropExpiredInvites deletes the expired invites if the number of invites has reached its limit.
 func (t *txn) dropExpiredInvites() {
 	if t.meta.InviteCount < MaxInvites {
 		return

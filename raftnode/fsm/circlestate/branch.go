@@ -9,18 +9,28 @@ import (
 	"redhen/provision/roster"
 )
 
-// maxLoginLen is the length of a login name in bytes.
+// maxLoginLen is the maximum length of a login name, in bytes.
 const maxLoginLen = 32
 
-// BranchCommands returns the commands that bring what one side of a circle that parted, mine,
-// knows of people and spaces to the other, theirs, as far as the circle is to have it:
-// accounts and spaces that were made, with another name where it is taken; accounts and
-// device passwords that were ended; passwords that were changed more often here. Box is
-// the one that brings it, whose settings come along. Where mine went on by itself, by a takeover or because it
-// alone decided all the time (alone), what it lacks was ended there; otherwise it may only not have heard of it.
-// The Replicas of spaces are the caller's to fill in. Invites, petitions, sealed values and the diary stay behind; boxes
-// that were admitted after a takeover must be invited again. Members, owners, sites, links and ends come where both sides
-// have level 2. Some commands wait for others: the caller asks again until nothing is left.
+// BranchCommands returns the commands that merge the users and spaces of a diverged circle state
+// (source) back into the state that continues (target). Some commands depend on others, so the
+// caller must apply the result and call again until nothing is left. The caller must also fill in
+// the Replicas of new spaces.
+//
+// The commands carry over:
+//
+//   - new accounts and spaces, under a different name if the name is taken
+//   - the removal of accounts and app passwords
+//   - passwords that were changed more often in source than in target
+//   - the settings of box, which is the box that performs the merge
+//   - members, owners, sites, share links and soft deletions, if both sides have level 2
+//
+// If source continued on its own, anything that it lacks was removed there. That is the case after
+// a takeover, or if it had a quorum of its own all along, which the caller indicates with
+// autonomous. Otherwise source may simply not have heard of what it lacks.
+//
+// Invites, petitions, sealed values and the event log are not merged. Boxes that were admitted
+// after a takeover must be invited again.
 func BranchCommands(source, target View, box ident.BoxID, autonomous bool) []Command {
 	if _, wasMerged := target.FindCompletedMerge(source.Roster().Circle(), box); wasMerged {
 		return (&branchDiff{source: source, target: target, box: box}).commandsAfterCircleMerge()
@@ -49,7 +59,7 @@ func BranchCommands(source, target View, box ident.BoxID, autonomous bool) []Com
 	if b.autonomous {
 		b.mergeBoxSettings(box)
 	}
-	if b.fork != nil && len(b.commands) == 0 { // a box comes after its keeper, and before its replicas
+	if b.fork != nil && len(b.commands) == 0 { // a box is merged after its keeper and before its replicas
 		b.mergeRosterChange()
 	}
 	if b.fork != nil && len(b.commands) == 0 {
@@ -58,19 +68,21 @@ func BranchCommands(source, target View, box ident.BoxID, autonomous bool) []Com
 	return b.commands
 }
 
-// branchDiff is one comparison.
+// branchDiff holds the state of one comparison between a branch (source) and the state that it is
+// merged into (target).
 type branchDiff struct {
 	source, target View
 	box            ident.BoxID
-	fork           *forkPoint // nil unless they parted within an era
-	divergedAt     int64      // when they parted, Unix milliseconds
-	autonomous     bool       // mine went on by itself
+	fork           *forkPoint // nil unless the states diverged within one era
+	divergedAt     int64      // Unix milliseconds
+	autonomous     bool       // source continued on its own
 	commands       []Command
 }
 
 func (b *branchDiff) add(c Command) { b.commands = append(b.commands, c) }
 
-// deferAccountRemovals has accounts removed only when their heirs are home.
+// deferAccountRemovals postpones the removal of accounts until no other commands are left, so that
+// the heirs of their spaces are merged first.
 func (b *branchDiff) deferAccountRemovals() {
 	rest := slices.DeleteFunc(slices.Clone(b.commands), func(c Command) bool { return c.RemoveAccount != nil })
 	if len(rest) > 0 {
@@ -78,18 +90,20 @@ func (b *branchDiff) deferAccountRemovals() {
 	}
 }
 
-// targetLacksSpace reports whether theirs has never had a space.
+// targetLacksSpace reports whether the target has never had the space.
 func (b *branchDiff) targetLacksSpace(id ident.ShardID) bool {
 	return !b.target.has(spaceKey(id)) && !b.target.IsSpacePurged(id)
 }
 
-// level1SpaceSpec is a space without all that level 1 does not read.
+// level1SpaceSpec returns a SpaceSpec for s without the fields that level 1 cannot decode.
 func level1SpaceSpec(s Space) *SpaceSpec {
 	s.Members, s.DeletedAt, s.Site, s.IsSharedFolder = nil, 0, nil, false
 	return &SpaceSpec{Space: s}
 }
 
-// takeoverTime is when a side went on alone, by the clock of whoever said so; late in the future if it never did.
+// takeoverTime returns the time at which side continued on its own through a takeover or by
+// refounding the circle, according to the clock of the box that declared it. If that never
+// happened, it returns a time far in the future and false.
 func takeoverTime(side, other View) (at int64, ok bool) {
 	for _, c := range side.RosterChanges(uint64(roster.CommonPrefixLen(side.Roster(), other.Roster())), 1) {
 		if body, err := c.BreakawayBody(); err == nil {
@@ -130,15 +144,15 @@ func (b *branchDiff) mergeNewAccount(a Account) {
 	b.add(Command{PutAccount: put})
 }
 
-// mergePassword brings a password that was changed on the branch, if it was changed more
-// often there. A key that the roster knows a keeper by stays.
+// mergePassword merges a password that was changed on the branch, if it was changed more often
+// there than in the target. A key by which the roster knows a keeper is not replaced.
 func (b *branchDiff) mergePassword(a, t Account) {
 	if a.SessionEpoch <= t.SessionEpoch {
 		return
 	}
 	next := t
 	next.Password, next.SessionEpoch, next.FullName = a.Password, a.SessionEpoch, a.FullName
-	next.SealedKey = nil // the other password opens it
+	next.SealedKey = nil // the old key is sealed with the other password
 	if _, isKeeper := b.target.Roster().KeeperKey(a.ID); !isKeeper || a.KeeperKey.Equal(t.KeeperKey) {
 		next.KeeperKey, next.SealedKey = a.KeeperKey, a.SealedKey
 	}
@@ -159,8 +173,9 @@ func (b *branchDiff) mergeAppPasswords(a, t Account) {
 	}
 }
 
-// mergeNewSpace brings a space; an account's own comes with the account. Where its owner was removed,
-// what they wrote stays, as ever: it is their heir's, else the keeper's whose box brings it.
+// mergeNewSpace merges a space that the target lacks. A personal space is merged with its account
+// instead. If the owner was removed, the content is kept as usual: the space goes to its heir, or
+// else to the keeper of the merging box.
 func (b *branchDiff) mergeNewSpace(s Space, box ident.BoxID) {
 	if !b.targetLacksSpace(s.ID) {
 		return
@@ -169,19 +184,19 @@ func (b *branchDiff) mergeNewSpace(s Space, box ident.BoxID) {
 	targetOwner, known := b.target.Account(s.Owner)
 	switch {
 	case !known && !sourceOwner.Removed:
-		return // the account comes first
+		return // the account must be merged first
 	case !known, targetOwner.Removed:
 		by, _ := b.target.Roster().Box(box)
 		s.Owner = by.Keeper
 		s.Members = slices.DeleteFunc(s.Members, func(m Member) bool { a, _ := b.target.Account(m.Account); return a.Removed })
 		if heir, ok := s.Heir(); ok {
 			if s.Owner = heir; !b.target.isActiveAccount(heir) {
-				return // that account comes first
+				return // the heir's account must be merged first
 			}
 		}
 	}
 	s.Name = b.uniqueSpaceName(s.Name)
-	spec := level1SpaceSpec(s) // the rest follows with its trails
+	spec := level1SpaceSpec(s) // the other fields follow with their change histories
 	spec.Space.IsSharedFolder = s.IsSharedFolder && b.target.Level() >= 2
 	b.add(Command{CreateSpace: spec})
 }
@@ -192,7 +207,7 @@ func (b *branchDiff) mergeBoxSettings(box ident.BoxID) {
 	if min(b.source.Level(), b.target.Level()) < 2 {
 		m.EvictionNotices, m.AccountQuotas, m.HiddenSites, m.QuotaConfirmed = t.EvictionNotices, t.AccountQuotas, t.HiddenSites, t.QuotaConfirmed
 	}
-	t.EvictionNotices = m.EvictionNotices // dates that the circle knows stay, whatever is brought
+	t.EvictionNotices = m.EvictionNotices // the target keeps its eviction notices, whatever is merged
 	if !reflect.DeepEqual(m, t) {
 		b.add(Command{SetBoxSettings: &SetBoxSettings{Settings: m}})
 	}
@@ -202,7 +217,8 @@ func (b *branchDiff) uniqueSpaceName(name string) string {
 	return b.uniqueName(name, func(name string) bool { _, taken := b.target.SpaceByName(name); return taken })
 }
 
-// uniqueName is a name, or one with a number behind it that nothing has.
+// uniqueName returns name if it is not taken, and otherwise name with the first numeric suffix that
+// makes it unique.
 func (b *branchDiff) uniqueName(name string, taken func(string) bool) string {
 	candidate := name
 	for i := 2; taken(candidate); i++ {

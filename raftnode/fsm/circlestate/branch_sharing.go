@@ -8,12 +8,14 @@ import (
 	"redhen/provision/ident"
 )
 
-// mergedHistoryLen is how much of a trail a branch brings: little, so that several branches
-// that come home at once do not push each other's marks out.
+// mergedHistoryLen is how many entries of a change history a branch merge carries over. The number
+// is small, so that several branches that merge at the same time do not push each other's entries
+// out of the history.
 const mergedHistoryLen = 4
 
-// unmergedChanges compares the two trails of a matter. It returns nil where theirs has seen all that
-// mine did; both says that each side changed it without knowing of the other.
+// unmergedChanges compares the change histories that the two sides have for one setting. It returns
+// nil if the target has seen every change of the source. The concurrent result reports that each
+// side changed the setting without knowing of the other's change.
 func (b *branchDiff) unmergedChanges(key []byte) (changes *BranchHistory, concurrent bool) {
 	m, t := b.source.changeHistory(key), b.target.changeHistory(key)
 	if t.hasSeen(m) {
@@ -22,20 +24,21 @@ func (b *branchDiff) unmergedChanges(key []byte) (changes *BranchHistory, concur
 	return &BranchHistory{IfLastChange: t.last(), Changes: m[max(0, len(m)-mergedHistoryLen):]}, !m.hasSeen(t)
 }
 
-// mergeSharing brings who may do what in a space that theirs has. What one side alone changed
-// holds; of what both changed, that which allows less.
+// mergeSharing merges the sharing settings of a space that the target has. A change that only one
+// side made takes effect. If both sides changed a setting, the more restrictive value wins.
 func (b *branchDiff) mergeSharing(t Space) {
 	m, known := b.source.Space(t.ID)
 	if !known {
-		b.mergeSoftDelete(t, true) // if it was removed for good, the others get their own days to undo it
+		b.mergeSoftDelete(t, true) // if the source purged it, the target gets its own period for undoing that
 		return
 	}
 	before := len(b.commands)
-	b.mergeSite(m, t) // first: it names the space's Version
+	b.mergeSite(m, t) // must come first, because its command names the space's Version
 	b.mergeSoftDelete(t, m.DeletedAt != 0)
 	b.mergeDroppedLinks(t.ID)
 	b.mergeMembers(m, t)
-	// These two go by who cares for the space once all before is done.
+	// The owner and the share links depend on who manages the space, so they are merged only once
+	// all earlier commands have been applied.
 	if len(b.commands) == before {
 		b.mergeOwner(m, t)
 	}
@@ -58,7 +61,8 @@ func (b *branchDiff) mergeMembers(m, t Space) {
 		return
 	}
 	accountIDs := b.source.historySubjects(m.ID, settingMember)
-	// Who was taken out makes room; the others come in their order, which decides the heir.
+	// Removed members come first, to make room. The others follow in their original order, which
+	// determines the heir.
 	slices.SortStableFunc(accountIDs, func(x, y string) int { return m.memberIndex(ident.AccountID(x)) - m.memberIndex(ident.AccountID(y)) })
 	for _, id := range accountIDs {
 		who := ident.AccountID(id)
@@ -75,8 +79,9 @@ func (b *branchDiff) mergeMembers(m, t Space) {
 	}
 }
 
-// mergeOwner brings mine's owner where mine alone chose a new one. Where mine took rights from
-// the one whom theirs made the owner, or theirs removed the owner before the members came, it goes to another, if there is any.
+// mergeOwner merges a change of owner that only the source made. It also passes the space to
+// another user, if there is one, in two cases: the source reduced the permission of the user whom
+// the target made the owner, or the target removed the owner before the members were merged.
 func (b *branchDiff) mergeOwner(m, t Space) {
 	key := historyKey(t.ID, settingOwner, "")
 	changes, concurrent := b.unmergedChanges(key)
@@ -112,7 +117,8 @@ func (b *branchDiff) mergeSite(m, t Space) {
 	b.add(Command{SetSite: &SetSite{Space: t.ID, IfVersion: t.Version, Site: site, BranchHistory: changes}})
 }
 
-// mayReleaseDomain reports whether the site that has a domain there gets its news in this round.
+// mayReleaseDomain reports whether the target's site that has the domain will be updated in this
+// round, which may release the domain.
 func (b *branchDiff) mayReleaseDomain(domain string) bool {
 	t, _ := b.target.SiteByDomain(domain)
 	m, _ := b.source.Space(t.ID)
@@ -120,8 +126,8 @@ func (b *branchDiff) mayReleaseDomain(domain string) bool {
 	return changes != nil && m.Site != nil && !slices.ContainsFunc(m.Site.Domains, func(d string) bool { return b.target.isDomainTaken(d, t.ID) })
 }
 
-// mergeDroppedLinks tells also of those that theirs never knew: another box of the branch may
-// have heard of the link, and not of its end.
+// mergeDroppedLinks merges the deletion of share links, including links that the target never knew.
+// Another box of the branch may know of such a link but not of its deletion.
 func (b *branchDiff) mergeDroppedLinks(space ident.ShardID) {
 	for _, key := range b.source.historySubjects(space, settingLink) {
 		var hash [32]byte
@@ -148,8 +154,9 @@ func (b *branchDiff) mergeLinks(space ident.ShardID) {
 	}
 }
 
-// intersect leaves of a link what the other allows, too, and reports whether that is anything.
-// Of two passwords, either may be the one that somebody was to lose.
+// intersect restricts l to what o also allows, and reports whether the link still allows anything.
+// It returns false if the links have different passwords, because either password may be the one
+// that was meant to be revoked.
 func (l *ShareLink) intersect(o ShareLink) bool {
 	l.AllowView, l.AllowUpload, l.KeepGeotags = l.AllowView && o.AllowView, l.AllowUpload && o.AllowUpload, l.KeepGeotags && o.KeepGeotags
 	if l.ExpiresAt == 0 || o.IsExpired(l.ExpiresAt) {

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// Rule: what one side alone changed holds, and no right comes back that either took away.
-// It does not matter which of them gives way.
+// A change that only one side made takes effect, and a permission that either side revoked does not
+// come back. The result is the same whichever side is merged into the other.
 func TestBranchCommands_MergeSharingSymmetrically(t *testing.T) {
 	for _, tt := range []struct{ before, one, other, want string }{
 		{"", "may d 2", "may c 0", "a b3 d2 link1(look)"},
@@ -48,6 +48,8 @@ func TestBranchCommands_MergeSharingSymmetrically(t *testing.T) {
 	}
 }
 
+// forkAndMerge runs the scenario before, forks the circle, runs one more scenario on each side, and
+// merges the source into the target.
 func forkAndMerge(t *testing.T, before, sourceScenario, targetScenario string) *testCircle {
 	c, by := newSharingCircle(t)
 	c.runScenario(before)
@@ -69,7 +71,8 @@ func TestBranchCommands_TargetWinsAsymmetricConflicts(t *testing.T) {
 	}
 }
 
-// Each box of a side brings what it has heard, and when it can.
+// Each box of a branch merges what it knows, whenever it can. A lagging box that merges later must
+// not undo anything.
 func TestBranchCommands_LaggingBoxUndoesNothing(t *testing.T) {
 	c, by := newSharingCircle(t)
 	branch := c.fork()
@@ -92,13 +95,14 @@ func TestBranchCommands_ConflictWithInterveningChange(t *testing.T) {
 	c.applyExpect(VersionConflict, by, Command{SetOwner: &SetOwner{albumID, accountIDOf("c"), &BranchHistory{}}})
 }
 
-// Whatever both sides did, the branch comes to an end, and none who was taken out is a member.
+// Whatever both sides did, the merge terminates, and no user who was removed from the space is a
+// member afterwards.
 func TestBranchCommands_TerminateForRandomHistories(t *testing.T) {
 	steps := strings.Split("may X 0,may X 0,may X 1,may X 3,owner X,leave X,link 1 b send,link 2 X look,drop 1,end,undo,remove,for 3 x.example,for 0", ",")
 	for seed := range uint64(100) {
 		c, by := newSharingCircle(t)
 		rng, branch := rand.New(rand.NewPCG(seed, 2)), c.fork()
-		branch.index += 1000 // for other IDs
+		branch.index += 1000 // gives the branch different command IDs
 		var out []string
 		for _, side := range []*testCircle{c, branch} {
 			for range 10 {
@@ -120,7 +124,8 @@ func TestBranchCommands_TerminateForRandomHistories(t *testing.T) {
 	}
 }
 
-// An album comes home before its members. If its owner leaves in between, it still goes to the first of them.
+// An album is merged before its members. If its owner is removed in between, the album still passes
+// to its first member.
 func TestBranchCommands_PassPartlyMergedAlbumToHeir(t *testing.T) {
 	c, by := newSharingCircle(t)
 	branch := c.fork()

@@ -6,14 +6,15 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// fork returns the circle as another side has it that hears nothing of this one any more.
+// fork returns a copy of the circle that does not see any later changes to c.
 func (c *testCircle) fork() *testCircle {
 	common := c.state
 	c.state = kv.NewLayer(common)
 	return &testCircle{t: c.t, machine: new(StateMachine), state: kv.NewLayer(common), index: c.index, now: c.now}
 }
 
-// mergeBranch brings what the branch knows to the circle, by one member, until nothing is left.
+// mergeBranch applies the branch's merge commands to c, proposed by the given member, until none
+// are left.
 func (c *testCircle) mergeBranch(by testMember, branch *testCircle, autonomous bool) {
 	c.t.Helper()
 	for range 6 {
@@ -40,13 +41,14 @@ func (c *testCircle) appPasswordIDs(m testMember) (ids string) {
 	return ids
 }
 
-// One side adds one device password, and ends another. What the other side lacks, it ended only if it
-// decided: it may not have heard of the last things before the line was cut.
+// One side adds an app password and removes another. An app password that the branch lacks counts
+// as removed only if the branch committed changes on its own. Otherwise the branch may simply have
+// missed the last changes before the partition.
 func TestBranchCommands_MergeAppPasswords(t *testing.T) {
 	for _, tt := range []struct {
 		name                 string
 		autonomous, tookOver bool
-		upToDate             bool // of all that was decided before the line was cut
+		upToDate             bool // the branch has everything committed before the partition
 		added, removed       string
 		want                 string
 	}{

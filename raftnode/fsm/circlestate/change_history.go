@@ -8,19 +8,22 @@ import (
 	"redhen/provision/ident"
 )
 
-// maxHistoryLen is how many changes of one matter are remembered.
+// maxHistoryLen is how many changes of one setting are remembered.
 const maxHistoryLen = 32
 
-// ChangeHistory holds marks of the last changes of one matter, such as what one person may do in
-// one space, the oldest first. By it two sides of a circle that parted know, without a
-// clock, which has seen what the other did.
+// ChangeHistory holds the IDs of the latest changes to one setting, such as one user's permission
+// in one space, oldest first. It lets two diverged sides of a circle determine, without a clock,
+// which side has seen the other's changes.
 type ChangeHistory []uint64
 
-// BranchHistory is in a command that Branch made, and in no other.
+// BranchHistory carries a branch's change history for a setting. It is set only in commands that
+// BranchCommands generates.
 type BranchHistory struct {
-	// IfLastChange is the last mark that the circle had; after any other the outcome is Changed.
+	// IfLastChange is the ID of the last change that the circle had when the command was generated.
+	// If the circle's last change is a different one, the result is VersionConflict.
 	IfLastChange uint64 `cbor:"1,keyasint,omitempty"`
-	// Changes is that of the branch. The circle has seen those changes from then on.
+	// Changes is the branch's history. Once the command is applied, the circle counts those changes
+	// as seen.
 	Changes ChangeHistory `cbor:"2,keyasint,omitempty"`
 }
 
@@ -31,11 +34,12 @@ func (b *BranchHistory) check() error {
 	return nil
 }
 
-// The matters of a space that have a trail. It stays when the member or the link is gone.
+// The settings of a space that have a change history. A history is kept after its member or share
+// link is removed.
 const (
 	settingSoftDelete = 'e'
-	settingLink       = 'l' // and the hash
-	settingMember     = 'm' // and the account
+	settingLink       = 'l' // followed by the link's hash
+	settingMember     = 'm' // followed by the account ID
 	settingOwner      = 'o'
 	settingSite       = 's'
 )
@@ -49,7 +53,7 @@ func (v View) changeHistory(key []byte) (t ChangeHistory) {
 	return t
 }
 
-// last is zero where nothing was ever changed.
+// last returns the ID of the latest change, or zero if the setting was never changed.
 func (t ChangeHistory) last() uint64 {
 	if len(t) == 0 {
 		return 0
@@ -57,7 +61,8 @@ func (t ChangeHistory) last() uint64 {
 	return t[len(t)-1]
 }
 
-// recordChange adds this command to a trail. Only what was brought can be refused.
+// recordChange appends the current command to a change history. It can fail only for a command from
+// a branch merge, for which b is not nil.
 func (t *txn) recordChange(key []byte, b *BranchHistory) ResultCode {
 	history := t.changeHistory(key)
 	if b != nil {
@@ -73,12 +78,12 @@ func (t *txn) recordChange(key []byte, b *BranchHistory) ResultCode {
 	return Done
 }
 
-// hasSeen reports whether the last change of another trail is known to this one.
+// hasSeen reports whether t contains the last change of o.
 func (t ChangeHistory) hasSeen(o ChangeHistory) bool {
 	return len(o) == 0 || slices.Contains(t, o.last())
 }
 
-// historySubjects returns the members or the links that a space has or had.
+// historySubjects returns the keys of the members or share links that a space has or once had.
 func (v View) historySubjects(space ident.ShardID, setting byte) (list []string) {
 	prefix := historyKey(space, setting, "")
 	for key := range v.r.Scan(prefix, nil) {

@@ -9,53 +9,59 @@ import (
 	"redhen/provision/roster"
 )
 
-// Why a circle cannot be taken in, beside BoxTooOld (one of its boxes), CircleLevelTooLow (a box here), Exists (a box or the
-// circle is here already) and Refused.
+// Result codes that explain why another circle cannot be merged in. A merge can also fail with
+// BoxTooOld (for a box of the joining circle), CircleLevelTooLow (because of a box in this circle),
+// AlreadyExists (a box or the circle itself is already here) and Rejected.
 const (
 	TooManyUsers  ResultCode = "too-many-people"
 	TooManyBoxes  ResultCode = "too-many-boxes"
 	TooManySpaces ResultCode = "too-many-spaces"
-	// StolenBoxBarred: one of its boxes was called stolen here.
+	// StolenBoxBarred means that one of the joining boxes was reported stolen in this circle.
 	StolenBoxBarred ResultCode = "barred"
 )
 
-// MergeCircle takes another circle in, all at once: its boxes, people and spaces. Its Dowry was put down in parts
-// before; see MergeBundle.Commands.
+// MergeCircle atomically merges another circle into this one, with its boxes, users and spaces. The
+// MergeBundle must have been stored in parts beforehand; see [MergeBundle.Commands].
 type MergeCircle struct {
 	From     ident.CircleID `cbor:"1,keyasint"`
 	Parts    int            `cbor:"2,keyasint"`
-	Checksum [32]byte       `cbor:"3,keyasint"` // SHA-256 of the parts
-	MaxUsers int            `cbor:"4,keyasint"` // the most accounts that there may be afterwards
+	Checksum [32]byte       `cbor:"3,keyasint"` // SHA-256 of the concatenated parts
+	MaxUsers int            `cbor:"4,keyasint"` // maximum number of accounts after the merge
 }
 
-// CompletedMerge says that a circle came into this one, or into one that did.
+// CompletedMerge records that a circle merged into this one, either directly or by way of another
+// circle that merged later.
 type CompletedMerge struct {
 	From  ident.CircleID `cbor:"1,keyasint"`
 	Name  string         `cbor:"2,keyasint"`
 	Time  int64          `cbor:"3,keyasint"` // Unix milliseconds
 	Boxes []ident.BoxID  `cbor:"4,keyasint"`
-	// CommonSpaces are the spaces that both had. They go on as they were here, and what those boxes hold of them are branches.
+	// CommonSpaces lists the spaces that both circles had. This circle's version of each continues,
+	// and the replicas on the joining boxes become branches.
 	CommonSpaces  []ident.ShardID `cbor:"5,keyasint,omitempty"`
 	RenamedLogins []RenamedLogin  `cbor:"6,keyasint,omitempty"`
-	// OldBoxNames has the names of before, of boxes that got another one or whose house did.
+	// OldBoxNames holds the previous names of the boxes that were renamed or whose house was
+	// renamed.
 	OldBoxNames []PlannedBox `cbor:"7,keyasint,omitempty"`
-	// ReplicaIDFloors is, for a twin, above the numbers of all replicas that those boxes had before.
+	// ReplicaIDFloors holds, for each of the CommonSpaces, an ID that is higher than all replica
+	// IDs that the joining boxes had before the merge.
 	ReplicaIDFloors map[ident.ShardID]ident.ReplicaID `cbor:"8,keyasint,omitempty"`
 }
 
-// RenamedLogin is a login name that became another one, because it was taken.
+// RenamedLogin records a login name that a merge changed because the name was taken.
 type RenamedLogin struct {
 	Account ident.AccountID `cbor:"1,keyasint"`
 	OldName string          `cbor:"2,keyasint"`
 	NewName string          `cbor:"3,keyasint"`
 }
 
-// MergePreview is what a circle says to another that it would take in. Its names are for people.
+// MergePreview is what a circle tells another circle about the expected result of merging it in.
+// The names in it are for display.
 type MergePreview struct {
 	Circle  ident.CircleID `cbor:"1,keyasint"`
 	Name    string         `cbor:"2,keyasint"`
 	Inviter ident.BoxID    `cbor:"3,keyasint"`
-	// Houses, Keepers and People are those that it has now.
+	// Houses, Keepers and UserCount describe the inviting circle before the merge.
 	Houses    []string `cbor:"4,keyasint,omitempty"`
 	Keepers   []string `cbor:"5,keyasint,omitempty"`
 	UserCount int      `cbor:"6,keyasint,omitempty"`
@@ -65,7 +71,7 @@ type MergePreview struct {
 	CommonSpaceCount int            `cbor:"9,keyasint,omitempty"`
 }
 
-// PlannedBox is a box with its names, and the Rev that its admission has to name.
+// PlannedBox describes a joining box: its names, and the Rev that its admission must name.
 type PlannedBox struct {
 	Box   ident.BoxID `cbor:"1,keyasint"`
 	Rev   uint64      `cbor:"2,keyasint,omitempty"`
@@ -73,7 +79,8 @@ type PlannedBox struct {
 	House string      `cbor:"4,keyasint"`
 }
 
-// Box returns what is foreseen for a box, zero for one that came later.
+// Box returns the plan for a box. It returns the zero value for a box that was added after the
+// preview was made.
 func (o MergePreview) Box(id ident.BoxID) PlannedBox {
 	if i := slices.IndexFunc(o.Boxes, func(f PlannedBox) bool { return f.Box == id }); i >= 0 {
 		return o.Boxes[i]
@@ -81,7 +88,7 @@ func (o MergePreview) Box(id ident.BoxID) PlannedBox {
 	return PlannedBox{}
 }
 
-// Check refuses an outlook that no circle can have.
+// Check returns an error if the preview has values that no circle can have.
 func (o *MergePreview) Check() error {
 	if max(len(o.Houses), len(o.Keepers)) > roster.MaxBoxes || o.Inviter.PublicKey() == nil {
 		return errOutOfBounds
@@ -125,12 +132,13 @@ func checkRenamedLogins(list []RenamedLogin) error {
 	return errors.Join(errs...)
 }
 
-// CompletedMerges returns all, in the order in which they became known here.
+// CompletedMerges returns all completed merges, in the order in which this circle learned of them.
 func (v View) CompletedMerges() []CompletedMerge {
 	return allRecords[CompletedMerge](v, tableCompletedMerges)
 }
 
-// FindCompletedMerge returns the last marriage with which a box came from a circle.
+// FindCompletedMerge returns the most recent merge in which the given box joined from the given
+// circle.
 func (v View) FindCompletedMerge(from ident.CircleID, box ident.BoxID) (CompletedMerge, bool) {
 	for _, m := range slices.Backward(v.CompletedMerges()) {
 		if m.From == from && slices.Contains(m.Boxes, box) {
@@ -140,8 +148,10 @@ func (v View) FindCompletedMerge(from ident.CircleID, box ident.BoxID) (Complete
 	return CompletedMerge{}, false
 }
 
-// ReplicaIDFloor returns the number below which the replicas of a space at a box are gone, because the box came back by a
-// marriage and made them branches; zero where it did not. The space may still count them since the parting.
+// ReplicaIDFloor returns the ID below which a box's replicas of a space do not exist any more,
+// because the box returned through a circle merge and turned them into branches. It returns zero if
+// that did not happen. The space's membership may still include those replicas from before the
+// circle split.
 func (v View) ReplicaIDFloor(space ident.ShardID, box ident.BoxID) (below ident.ReplicaID) {
 	for _, m := range v.CompletedMerges() {
 		if slices.Contains(m.Boxes, box) {
@@ -151,8 +161,9 @@ func (v View) ReplicaIDFloor(space ident.ShardID, box ident.BoxID) (below ident.
 	return below
 }
 
-// AccountsForLogin returns whom a login name may stand for at a box: who has it, and those who had it before their circle came.
-// The first is whom it always stood for at that box.
+// AccountsForLogin returns the accounts that a login name may refer to at a box: the account that
+// has the name, and the accounts that had it before their circle was merged in. The first result is
+// the account that the name has always referred to at that box.
 func (v View) AccountsForLogin(login string, at ident.BoxID) (list []Account) {
 	if a, ok := v.AccountByName(login); ok {
 		list = append(list, a)
@@ -174,14 +185,15 @@ func (v View) AccountsForLogin(login string, at ident.BoxID) (list []Account) {
 	return list
 }
 
-// HadLoginName reports whether an account had a login name before its circle came.
+// HadLoginName reports whether an account had the given login name before its circle was merged in.
 func (v View) HadLoginName(id ident.AccountID, login string) bool {
 	return slices.ContainsFunc(v.CompletedMerges(), func(m CompletedMerge) bool {
 		return slices.ContainsFunc(m.RenamedLogins, func(l RenamedLogin) bool { return l.Account == id && l.OldName == login })
 	})
 }
 
-// PreviewMerge tells what a Marry by an inviter would do with a dowry or its sketch. It changes nothing.
+// PreviewMerge returns what a MergeCircle command by the inviter would do with a merge bundle,
+// which may be redacted. It does not change the state.
 func (v View) PreviewMerge(d MergeBundle, inviter ident.BoxID, maxUsers int) (MergePreview, ResultCode) {
 	r := v.Roster()
 	o := MergePreview{Circle: r.Circle(), Name: r.Name(), Inviter: inviter, UserCount: int(v.readMeta().AccountCount)}
@@ -241,8 +253,10 @@ func (m *MergeCircle) apply(t *txn) ResultCode {
 	return code
 }
 
-// commandsAfterCircleMerge is Branch for the records of a circle that came by a marriage. All came with its dowry, unless the
-// circle went on for a while, in the belief that it had not been taken: then its new people and spaces follow.
+// commandsAfterCircleMerge is the variant of BranchCommands for the state of a circle that was
+// merged into the target. The merge bundle normally contained everything. If that circle kept
+// running for a while in the belief that the merge had failed, the commands add the users and
+// spaces that it created in that time.
 func (b *branchDiff) commandsAfterCircleMerge() []Command {
 	for _, a := range b.source.Accounts() {
 		if _, known := b.target.Account(a.ID); !known && !a.Removed {

@@ -9,11 +9,13 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// replicaIDGap is added to the next number of a space that had other replicas here once. Their numbers may be
-// forgotten by now; this is more than the eras of a space draw.
+// replicaIDGap is added to the next replica ID of a space that once had other replicas in this
+// circle, because their IDs may have been forgotten. It is larger than the random increments that
+// new eras of the space add to its replica IDs.
 const replicaIDGap = 1 << 48
 
-// mergeSpaces takes them in, people's own first: those bear their login names.
+// mergeSpaces merges the spaces of the bundle. Personal spaces come first, because they must have
+// the login names of their accounts.
 func (w *circleMergeTxn) mergeSpaces() ResultCode {
 	for _, isPersonal := range []bool{true, false} {
 		for _, s := range w.bundle.Spaces {
@@ -28,7 +30,7 @@ func (w *circleMergeTxn) mergeSpaces() ResultCode {
 	}
 	for _, id := range w.bundle.PurgedSpaces {
 		if w.has(spaceKey(id)) {
-			w.result.CommonSpaces = append(w.result.CommonSpaces, id) // a box that was away may hold it still
+			w.result.CommonSpaces = append(w.result.CommonSpaces, id) // a box that was offline may still hold it
 		} else {
 			w.put(purgedSpaceKey(id), id)
 		}
@@ -62,11 +64,11 @@ func (w *circleMergeTxn) isSpaceNameTaken(name string, except ident.ShardID) boo
 	return taken && s.ID != except
 }
 
-// prepareNewSpace returns a space that the circle does not have, as it will be here.
+// prepareNewSpace returns a space that this circle does not have, adjusted for storing it here.
 func (w *circleMergeTxn) prepareNewSpace(s Space, isPersonal bool) Space {
 	w.meta.SpaceCount++
 	if !isPersonal && slices.ContainsFunc(w.bundle.Accounts, func(a Account) bool { return a.Space == s.ID && !a.Removed }) {
-		s.Name, s.Title, s.IsSharedFolder = AlbumName(s.ID), cmp.Or(s.Title, s.Name), true // its person has other own files here
+		s.Name, s.Title, s.IsSharedFolder = AlbumName(s.ID), cmp.Or(s.Title, s.Name), true // its user has a different personal space here
 	}
 	s.Name = w.uniqueName(s.Name, func(name string) bool { return w.has(spaceNameKey(name)) })
 	s.Members = slices.DeleteFunc(slices.Clone(s.Members), func(m Member) bool { return !w.isActiveAccount(m.Account) })
@@ -83,8 +85,9 @@ func (w *circleMergeTxn) prepareNewSpace(s Space, isPersonal bool) Space {
 	return s
 }
 
-// combineSpaces returns a space that both circles have. It is ended only if both say so. Who shares it there does so
-// here, unless they were in this circle all the time and were taken out of it.
+// combineSpaces returns the merged form of a space that both circles have. The space is
+// soft-deleted only if it is so in both. Members from the joining circle are added, except for
+// users who were in this circle all along and were removed from the space here.
 func (w *circleMergeTxn) combineSpaces(s, incoming Space) Space {
 	if s.DeletedAt != 0 && incoming.DeletedAt == 0 {
 		s.DeletedAt = 0
@@ -107,7 +110,8 @@ func (w *circleMergeTxn) combineSpaces(s, incoming Space) Space {
 	return s
 }
 
-// mergePlacement has the raft group of a space go on where it is. If both circles drive one, that which is here does.
+// mergePlacement stores the placement of a merged space, so that its Raft group continues on the
+// boxes where it runs. If both circles run a group for the space, this circle's group continues.
 func (w *circleMergeTxn) mergePlacement(id ident.ShardID, incoming Placement) {
 	p, known := w.Placement(id)
 	isInThisCircle := func(r placement.Replica) bool { return w.rosterBefore.IsActive(r.Box) }
@@ -130,7 +134,8 @@ func (w *circleMergeTxn) mergePlacement(id ident.ShardID, incoming Placement) {
 	w.putPlacement(id, p)
 }
 
-// mergeLinks brings those that the circle has never known. Their keys open at this circle's address.
+// mergeLinks adds the share links that this circle has never known. Their keys work at this
+// circle's address.
 func (w *circleMergeTxn) mergeLinks(id ident.ShardID, links []ShareLink) {
 	freeSlots := MaxLinksPerSpace - w.countKeys(numberKey(tableLinks, uint64(id)))
 	for _, l := range links {

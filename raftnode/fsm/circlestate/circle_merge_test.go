@@ -13,13 +13,14 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// mergeFixture is a circle that stays and one that comes.
+// mergeFixture holds an inviting circle and a circle that merges into it.
 type mergeFixture struct {
 	inviting, joining               *testCircle
 	invitingMembers, joiningMembers []testMember
 }
 
-// newMergeFixture has two circles of two, whose founders have the same name for themselves, their box and their house.
+// newMergeFixture returns two circles of two members each. The founders of both have the same login
+// name, box name and house name.
 func newMergeFixture(t *testing.T) mergeFixture {
 	p := mergeFixture{joining: newEmptyCircle(t), joiningMembers: []testMember{newTestMember(t, 5), newTestMember(t, 6)}}
 	p.inviting, p.invitingMembers = newCircleWithMembers(t, 2)
@@ -41,6 +42,8 @@ func (p mergeFixture) applyStep(want ResultCode, g UpdatePendingMerge) {
 	p.joining.applyExpect(want, p.joiningMembers[0], Command{UpdatePendingMerge: &g})
 }
 
+// consentAndFreeze takes the joining circle through all steps of a pending merge until its state is
+// frozen.
 func (p mergeFixture) consentAndFreeze() MergePreview {
 	o, code := p.preview(100)
 	if code != Done {
@@ -124,7 +127,7 @@ func TestMergeCircle_RejectionIsAtomicAndFinal(t *testing.T) {
 	p.consentAndFreeze()
 	d := p.joining.view().MergeBundle()
 	p.applyMerge(TooManyUsers, d, 3)
-	p.applyMerge(TooManyUsers, d, 100) // by then the other circle has opened its records again
+	p.applyMerge(TooManyUsers, d, 100) // the other circle may have unfrozen its state by now
 	if v := p.inviting.view(); v.Roster().Len() != 2 || len(v.Accounts()) != 2 || len(v.Spaces()) != 2 || len(v.CompletedMerges()) > 0 {
 		t.Errorf("%d changes, accounts %v, spaces %v", v.Roster().Len(), v.Accounts(), v.Spaces())
 	}
@@ -157,7 +160,8 @@ func TestMergeCircle_RejectsInvalidBundle(t *testing.T) {
 	}
 }
 
-// Rule: who chose the other side, and was removed here with their files, is back with them.
+// A user who chose the other side of a split, and was removed from this side with their files, gets
+// the account and the files back in the merge.
 func TestMergeCircle_RestoresUserWhoLeft(t *testing.T) {
 	p := newMergeFixture(t)
 	robin := newTestMember(t, 9)

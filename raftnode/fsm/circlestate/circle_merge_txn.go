@@ -12,18 +12,19 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// circleMergeTxn is a Marry on its way. Unlike other commands it reads what it has written.
+// circleMergeTxn holds the state of a MergeCircle command while it is being applied. Unlike other
+// commands, it can read its own writes.
 type circleMergeTxn struct {
 	*txn
 	rosterBefore *roster.State
 	bundle       MergeBundle
-	dryRun       bool // nothing is signed, and nothing will be kept
+	dryRun       bool // preview only; nothing is signed and nothing is stored
 
 	layer         *kv.Layer
 	flushedWrites []pendingWrite
 	result        CompletedMerge
-	bundleNames   map[string]bool          // the names that the dowry has
-	addedAccounts map[ident.AccountID]bool // who was not in the circle before
+	bundleNames   map[string]bool          // account and space names in the bundle
+	addedAccounts map[ident.AccountID]bool // users who were not in this circle before
 }
 
 func newCircleMergeTxn(t *txn, d MergeBundle) *circleMergeTxn {
@@ -42,7 +43,7 @@ func newCircleMergeTxn(t *txn, d MergeBundle) *circleMergeTxn {
 	return w
 }
 
-// flush makes what was written readable.
+// flush makes the buffered writes visible to reads.
 func (w *circleMergeTxn) flush() {
 	for _, x := range w.writes {
 		if x.value == nil {
@@ -54,7 +55,7 @@ func (w *circleMergeTxn) flush() {
 	w.flushedWrites, w.writes = append(w.flushedWrites, w.writes...), nil
 }
 
-// mergeAll takes the dowry in, with so many people at most in the circle afterwards.
+// mergeAll merges the bundle into the circle, allowing at most maxUsers users afterwards.
 func (w *circleMergeTxn) mergeAll(maxUsers int) ResultCode {
 	switch {
 	case w.bundle.Circle == w.roster.Circle():
@@ -77,15 +78,16 @@ func (w *circleMergeTxn) mergeAll(maxUsers int) ResultCode {
 	return Done
 }
 
-// admitBoxes admits them. Their numbers in the circle's shard are none that either circle has given out: for a while
-// some boxes still drive the shard of the circle that comes, and raft's messages do not name the circle.
+// admitBoxes admits the boxes of the bundle. They get replica IDs in the circle shard that neither
+// circle has used. For a while some boxes still run the circle shard of the joining circle, and
+// Raft messages do not say which circle they belong to.
 func (w *circleMergeTxn) admitBoxes() ResultCode {
 	p, _ := w.Placement(ident.CircleShard)
 	p.NextReplicaID = max(p.NextReplicaID, w.bundle.NextReplicaID)
 	w.putPlacement(ident.CircleShard, p)
 	for _, b := range w.bundle.Boxes {
 		w.flush()
-		body, _ := b.Change.MergeAdmitBody() // the dowry was checked
+		body, _ := b.Change.MergeAdmitBody() // the bundle has already been validated
 		if code := w.admitBox(b.Change, body); code != Done {
 			return code
 		}
@@ -104,7 +106,7 @@ func (w *circleMergeTxn) admitBoxes() ResultCode {
 	return Done
 }
 
-// recordOldNames remembers what a box and its house were called, where that was taken.
+// recordOldNames records the previous names of a box and its house if either had to be renamed.
 func (w *circleMergeTxn) recordOldNames(body roster.MergeAdmitBody) {
 	b, _ := w.roster.Box(body.Box)
 	if h, _ := w.roster.House(b.House); b.Name != body.BoxName || h.Name != body.HouseName {
@@ -140,13 +142,13 @@ func (w *circleMergeTxn) mergeAccounts() ResultCode {
 		switch {
 		case a.Removed && !known:
 			w.putAccount(a)
-		case a.Removed: // they chose this side
+		case a.Removed: // the user chose this side
 		case !known || old.Removed:
 			w.addAccount(a, old)
 		default:
 			w.combineAccounts(a, old)
 		}
-		w.delete(sideChoiceKey(a.ID)) // nobody is left to wait for the end of their account on one side
+		w.delete(sideChoiceKey(a.ID)) // cancel any pending removal of the account after a split
 		w.flush()
 		if now, _ := w.Account(a.ID); !a.Removed && now.Name != a.Name {
 			w.result.RenamedLogins = append(w.result.RenamedLogins, RenamedLogin{a.ID, a.Name, now.Name})
@@ -155,7 +157,7 @@ func (w *circleMergeTxn) mergeAccounts() ResultCode {
 	return Done
 }
 
-// addAccount takes somebody in who is new, or was removed here.
+// addAccount adds a user who is new to this circle or was removed from it.
 func (w *circleMergeTxn) addAccount(a, old Account) {
 	a.Name = w.uniqueName(a.Name, func(name string) bool { return w.has(accountNameKey(name)) || w.isSpaceNameTaken(name, a.Space) })
 	a.SessionEpoch, a.Passkeys = max(a.SessionEpoch, old.SessionEpoch), nil
@@ -172,9 +174,10 @@ func (w *circleMergeTxn) copyPendingKey(id ident.AccountID) {
 	}
 }
 
-// combineAccounts makes one account of somebody who went on in both circles after they parted. A keeper's password is that
-// of the side where their box stands; anybody else's, the one that was changed more often. Of the passwords
-// of programs those hold that both sides have, and those that were made since.
+// combineAccounts combines the two accounts of a user who stayed in both circles after a split. A
+// keeper gets the password from the side that has their box. Any other user gets the password that
+// was changed more often. An app password is kept if both sides have it or if it was created after
+// the split.
 func (w *circleMergeTxn) combineAccounts(a, old Account) {
 	_, wasKeeperHere := w.rosterBefore.KeeperKey(a.ID)
 	if !wasKeeperHere && (w.isKeeper(a.ID) || a.SessionEpoch > old.SessionEpoch) {
@@ -191,7 +194,8 @@ func (w *circleMergeTxn) combineAccounts(a, old Account) {
 	w.putAccount(old)
 }
 
-// splitTime is when the first of the boxes that come left this circle; zero if none was ever in it.
+// splitTime returns the time at which the first of the joining boxes left this circle, or zero if
+// none of them was ever in it.
 func (w *circleMergeTxn) splitTime() (at int64) {
 	for _, id := range w.result.Boxes {
 		if b, known := w.rosterBefore.Box(id); known && (at == 0 || b.Until < at) {
@@ -201,7 +205,8 @@ func (w *circleMergeTxn) splitTime() (at int64) {
 	return at
 }
 
-// uniqueName returns a name, or the first with a number behind it that nobody has or brings.
+// uniqueName returns name if it is not taken. Otherwise it returns name with the first numeric
+// suffix that is neither taken nor used in the bundle.
 func (w *circleMergeTxn) uniqueName(name string, taken func(string) bool) string {
 	candidate := name
 	for n := 2; taken(candidate) || candidate != name && w.bundleNames[candidate]; n++ {
@@ -211,7 +216,7 @@ func (w *circleMergeTxn) uniqueName(name string, taken func(string) bool) string
 	return candidate
 }
 
-// checkConsistency sees to it that the records fit together, whatever the dowry said.
+// checkConsistency checks that the merged records are consistent, whatever the bundle contained.
 func (w *circleMergeTxn) checkConsistency() ResultCode {
 	for _, id := range w.result.Boxes {
 		b, _ := w.roster.Box(id)
@@ -222,26 +227,27 @@ func (w *circleMergeTxn) checkConsistency() ResultCode {
 	for id := range w.addedAccounts {
 		a, _ := w.Account(id)
 		if s, ok := w.Space(a.Space); a.Space != 0 && (!ok || s.Owner != id || s.Name != a.Name || s.requiredLevel() > 1) {
-			return Invalid // Invariant: nobody's own files come to lie where others look.
+			return Invalid // Invariant: personal files never end up in a shared space.
 		}
 	}
 	return Done
 }
 
-// recordMerge notes the marriage, with those that the other circle remembered: a box of one of them may
-// not have followed yet, and people still type their old names.
+// recordMerge stores the record of this merge, along with the earlier merges that the joining
+// circle had recorded. Those are still needed because a box from one of them may not have caught up
+// yet, and because users still type their old login names.
 func (w *circleMergeTxn) recordMerge() {
 	(&DropSealed{Name: mergeBundlePrefix(w.bundle.Circle)}).apply(w.txn)
 	for _, id := range w.result.Boxes {
 		w.flush()
 		if list := w.bundle.Logouts[id]; len(list) > 0 && len(list) <= MaxSealedValueSize {
-			(&PutSealed{Name: logoutsPrefix + "/" + string(id), Value: list}).apply(w.txn) // without room, the box says it again
+			(&PutSealed{Name: logoutsPrefix + "/" + string(id), Value: list}).apply(w.txn) // if there is no room, the box writes its list again
 		}
 	}
 	known := w.CompletedMerges()
 	n := uint64(len(known))
 	earlier := slices.Clone(w.bundle.CompletedMerges)
-	for i := range earlier { // the numbers of a twin are those of this circle
+	for i := range earlier { // this merge's floors take precedence for common spaces
 		earlier[i].ReplicaIDFloors = maps.Clone(earlier[i].ReplicaIDFloors)
 		maps.DeleteFunc(earlier[i].ReplicaIDFloors, func(id ident.ShardID, _ ident.ReplicaID) bool { return w.result.ReplicaIDFloors[id] != 0 })
 	}

@@ -11,24 +11,24 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// CircleSplit is what one side knows of the moment at which a circle became two.
+// CircleSplit records, from the point of view of one side, that a circle was split into two.
 type CircleSplit struct {
-	Rev  uint64 `cbor:"1,keyasint"` // number of the roster's change
+	Rev  uint64 `cbor:"1,keyasint"` // number of the roster change
 	Time int64  `cbor:"2,keyasint,omitempty"`
-	// OtherSideBoxes are the boxes of the other side.
+	// OtherSideBoxes lists the boxes of the other side.
 	OtherSideBoxes []ident.BoxID `cbor:"3,keyasint,omitempty"`
-	// StayOnThisSide and StayOnOtherSide are the spaces that were placed on one side alone.
+	// SpacesOnlyHere and SpacesOnlyThere list the spaces that were placed on only one of the sides.
 	SpacesOnlyHere  []ident.ShardID `cbor:"4,keyasint,omitempty"`
 	SpacesOnlyThere []ident.ShardID `cbor:"5,keyasint,omitempty"`
-	// ThisSideLeft says that this is the side that went, and began a circle of its own.
+	// ThisSideLeft reports that this is the side that left and founded a circle of its own.
 	ThisSideLeft bool `cbor:"6,keyasint,omitempty"`
 }
 
-// CircleSplits returns all, the first one first.
+// CircleSplits returns all circle splits, oldest first.
 func (v View) CircleSplits() []CircleSplit { return allRecords[CircleSplit](v, tableCircleSplits) }
 
-// SplitOffHolders returns the other side of the parting since which this one has had no copy of a space; none where it has, or
-// those boxes are back.
+// SplitOffHolders returns the boxes on the other side of the split that left this side without a
+// copy of a space. It returns nil if this side has a copy, or if those boxes have returned.
 func (v View) SplitOffHolders(space ident.ShardID) (boxes []roster.Box) {
 	if !v.IsSpaceLost(space) {
 		return nil
@@ -43,7 +43,8 @@ func (v View) SplitOffHolders(space ident.ShardID) (boxes []roster.Box) {
 	return boxes
 }
 
-// markSpaceRegained notes that a space which stayed with the other side is on this one, too.
+// markSpaceRegained records that a space which only the other side of a split had exists on this
+// side too.
 func (t *txn) markSpaceRegained(space ident.ShardID) {
 	for _, p := range t.CircleSplits() {
 		if i := slices.Index(p.SpacesOnlyThere, space); i >= 0 {
@@ -53,8 +54,9 @@ func (t *txn) markSpaceRegained(space ident.ShardID) {
 	}
 }
 
-// PendingDepartures returns the changes that shut boxes out and have all their signatures. They wait as petitions until those boxes have
-// given their votes away, which the leader sees to; then it proposes them as a RosterChange.
+// PendingDepartures returns the fully signed roster changes that remove boxes through a split or
+// because of a theft. The changes wait as petitions until those boxes have given up their votes.
+// The leader arranges that, and then proposes each change as a RosterChange.
 func (v View) PendingDepartures() (list []roster.Change) {
 	for _, p := range v.Petitions() {
 		if k := p.Change.Kind; k != roster.KindSplit && k != roster.KindDeclareStolen {
@@ -67,17 +69,19 @@ func (v View) PendingDepartures() (list []roster.Change) {
 	return list
 }
 
-// needsVoteTransfer reports whether a change is one of Parts. Every parting is; from level 2 on, so is
-// the theft of a box without which the others are no majority, as in a circle of two.
+// needsVoteTransfer reports whether a change must wait as one of the PendingDepartures. Every split
+// must. From level 2 on, so must the theft of a box without which the other voters are not a
+// majority, as in a circle of two boxes.
 func (t *txn) needsVoteTransfer(c roster.Change) bool {
 	if c.Kind != roster.KindDeclareStolen || t.Level() < 2 {
 		return c.Kind == roster.KindSplit
 	}
-	body, _ := c.RemoveBody() // it was gathered
+	body, _ := c.RemoveBody() // the roster has already validated the body
 	return t.isActiveBox(body.Box) && !t.quorumRemains(body.Box)
 }
 
-// recordSplit is called when the roster has the change, and the placements are still those of before.
+// recordSplit stores the record of a split. It must be called after the roster has applied the
+// change and before the placements change.
 func (t *txn) recordSplit(before *roster.State) {
 	p := CircleSplit{Rev: uint64(t.roster.Len()), Time: t.cmd.Time, ThisSideLeft: before.Circle() != t.roster.Circle()}
 	for _, b := range t.roster.Boxes() {
@@ -99,9 +103,13 @@ func (t *txn) recordSplit(before *roster.State) {
 	t.put(numberKey(tableCircleSplits, p.Rev), p)
 }
 
-// Refound makes the records those of a circle of their own, as the first entry of an era in which one box votes, under
-// a number. It is no command: no log ever has it. People, spaces and their members stay. What the others keep goes: the
-// public name with all sealed values that are not a person's, links, the domains of sites, and invites.
+// Refound turns the state into that of a separate circle. It forms the first entry of an era in
+// which one box is the only voter, with replica ID id. Refound is not a command and never appears
+// in a log.
+//
+// Users, spaces and their members are kept. What remains with the old circle is deleted: the public
+// name along with all sealed values that do not belong to a user, share links, the domains of
+// sites, and invites.
 func (m *StateMachine) Refound(tx kv.Writer, index uint64, c roster.Change, id ident.ReplicaID) error {
 	body, err := c.BreakawayBody()
 	if err != nil {
@@ -122,7 +130,7 @@ func (m *StateMachine) Refound(tx kv.Writer, index uint64, c roster.Change, id i
 func (t *txn) refound(c roster.Change, body roster.BreakawayBody, id ident.ReplicaID) ResultCode {
 	before := t.roster
 	if p, ok := t.Placement(ident.CircleShard); !ok || id < p.NextReplicaID {
-		return Invalid // Invariant: a replica ID never names another replica.
+		return Invalid // Invariant: a replica ID is never reused.
 	}
 	if len(body.OtherBoxes) > 0 && t.Level() < 2 {
 		return CircleLevelTooLow
@@ -133,7 +141,7 @@ func (t *txn) refound(c roster.Change, body roster.BreakawayBody, id ident.Repli
 	settings := t.BoxSettings(body.Box)
 	settings.SupportedLevel, settings.Retiring = max(settings.SupportedLevel, 2), false
 	t.put(boxSettingsKey(body.Box), settings)
-	t.meta.FormatLevel = max(t.meta.FormatLevel, 2) // its chain has a kind of that level now
+	t.meta.FormatLevel = max(t.meta.FormatLevel, 2) // the roster now contains a change of that level
 	t.recordSplit(before)
 	t.dropObsoletePetitions()
 	t.dropOldCircleRecords()
@@ -156,7 +164,7 @@ func (t *txn) dropOldCircleRecords() {
 			t.putSpace(s)
 		}
 	}
-	for key := range t.r.Scan([]byte{tableSideChoices}, nil) { // a wish to leave the old circle is none to leave this one
+	for key := range t.r.Scan([]byte{tableSideChoices}, nil) { // a choice to leave the old circle does not apply to this one
 		t.delete(slices.Clone(key))
 	}
 	n := t.readSealedTotals()

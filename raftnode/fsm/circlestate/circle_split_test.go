@@ -7,7 +7,8 @@ import (
 	"redhen/provision/roster"
 )
 
-// newCircleAfterSplit is a circle of three from which the third box has gone; the guest keeps none.
+// newCircleAfterSplit returns a circle of three boxes from which the third has split off. The guest
+// does not keep a box.
 func newCircleAfterSplit(t *testing.T) (c *testCircle, m []testMember, guest testMember, p CircleSplit) {
 	c, m, guest = newCircleWithKeepers(t, 3)
 	c.applyExpect(Done, m[0], rosterCommand(c.splitChange(m[2], true, m[2].keeper)))
@@ -37,7 +38,7 @@ func TestChooseSide_RemovesAccountAfterThirtyDaysUnlessUndone(t *testing.T) {
 	c.chooseSide(Done, m[0], leave)
 	c.advanceLeaveDays(Done, m[0], guest, 29)
 	c.chooseSide(Done, m[0], SideChoice{Account: guest.account, SplitRev: p.Rev, Stay: StayOnBothSides, ChosenAt: 2})
-	c.chooseSide(VersionConflict, m[0], leave) // the other side tells it once more
+	c.chooseSide(VersionConflict, m[0], leave) // the other side sends the old choice again
 	c.advanceLeaveDays(VersionConflict, m[0], guest, 1)
 	leave.ChosenAt = 3
 	c.chooseSide(Done, m[0], leave)
@@ -51,7 +52,8 @@ func TestChooseSide_RemovesAccountAfterThirtyDaysUnlessUndone(t *testing.T) {
 	}
 }
 
-// Rule: a circle of one's own begins at a box, never in the log of the one that is left.
+// A new circle is refounded locally at a box, never through the log of the circle that the box
+// leaves.
 func TestRefound_IsRejectedAsCommand(t *testing.T) {
 	c, m, _ := newCircleWithKeepers(t, 3)
 	r := c.view().Roster()

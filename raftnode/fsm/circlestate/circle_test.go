@@ -12,7 +12,7 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// testCircle is a directory in memory, with the keys of all who are in it.
+// testCircle is an in-memory circle state under test.
 type testCircle struct {
 	t       *testing.T
 	machine *StateMachine
@@ -21,7 +21,8 @@ type testCircle struct {
 	now     int64
 }
 
-// testMember is a person with one box in a house of their own.
+// testMember is a user with one box in a house of their own, together with the private keys of the
+// box and the user.
 type testMember struct {
 	box, keeper ident.Key
 	house       ident.HouseID
@@ -64,7 +65,7 @@ func newEmptyCircle(t *testing.T) *testCircle {
 	return &testCircle{t: t, machine: new(StateMachine), state: kv.NewLayer(kv.EmptyReader{}), now: 1_700_000_000_000}
 }
 
-// apply applies a command as raft would: after it was encoded and decoded.
+// apply applies a command as Raft would, after encoding and decoding it.
 func (c *testCircle) apply(by testMember, cmd Command) Outcome {
 	c.t.Helper()
 	c.index++
@@ -88,6 +89,7 @@ func (c *testCircle) apply(by testMember, cmd Command) Outcome {
 	return out
 }
 
+// applyExpect applies a command and fails the test unless the result has the given code.
 func (c *testCircle) applyExpect(code ResultCode, by testMember, cmd Command) Outcome {
 	c.t.Helper()
 	out := c.apply(by, cmd)
@@ -131,7 +133,8 @@ func (c *testCircle) admitCommand(inviter, joiner testMember) Command {
 	return Command{AdmitBox: &AdmitBox{Change: c.admissionChange(inviter, joiner), Account: &person, Space: joiner.spaceSpec()}}
 }
 
-// newCircleWithMembers returns a circle of n members, each with a box, an account and a space.
+// newCircleWithMembers returns a circle of n members, each with a box, an account and a personal
+// space.
 func newCircleWithMembers(t *testing.T, n int) (*testCircle, []testMember) {
 	t.Helper()
 	c := newEmptyCircle(t)
@@ -145,6 +148,8 @@ func newCircleWithMembers(t *testing.T, n int) (*testCircle, []testMember) {
 	return c, members
 }
 
+// lostBoxChange returns a roster change that declares a member's box lost, signed by the given
+// keepers.
 func (c *testCircle) lostBoxChange(box testMember, signers ...testMember) roster.Change {
 	b, _ := c.view().Roster().Box(box.boxID())
 	body := roster.RemoveBody{Circle: c.view().Roster().Circle(), Box: box.boxID(), Rev: b.Rev, Time: 5}

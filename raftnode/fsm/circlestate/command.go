@@ -10,14 +10,15 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// MaxCommandSize is the size in bytes of the largest command.
+// MaxCommandSize is the maximum size of an encoded command, in bytes.
 const MaxCommandSize = 128 << 10
 
-// Command is one change that a box proposes. Exactly one of the pointers is set.
+// Command is a change to the circle state that a box proposes. Exactly one of its pointer fields is
+// set.
 type Command struct {
-	// ID is drawn by the proposer and stays the same when it proposes again.
+	// ID is chosen by the proposer and stays the same when the command is proposed again.
 	ID [16]byte `cbor:"1,keyasint"`
-	// Proposer is the proposing box; it must be an active one.
+	// Proposer is the box that proposes the command. It must be an active box.
 	Proposer ident.BoxID `cbor:"2,keyasint"`
 	Time     int64       `cbor:"3,keyasint"`
 
@@ -44,7 +45,7 @@ type Command struct {
 	AddPasskey        *AddPasskey        `cbor:"44,keyasint,omitempty"`
 	RemovePasskey     *RemovePasskey     `cbor:"45,keyasint,omitempty"`
 
-	// From level 2 on.
+	// The following commands require level 2.
 	SetMember       *SetMember       `cbor:"21,keyasint,omitempty"`
 	SetOwner        *SetOwner        `cbor:"22,keyasint,omitempty"`
 	SoftDeleteSpace *SoftDeleteSpace `cbor:"23,keyasint,omitempty"`
@@ -67,80 +68,83 @@ type Command struct {
 	UpdatePendingMerge *UpdatePendingMerge `cbor:"70,keyasint,omitempty"`
 	MergeCircle        *MergeCircle        `cbor:"71,keyasint,omitempty"`
 
-	// From level 3 on.
+	// The following commands require level 3.
 	ReviewCredential *ReviewCredential `cbor:"80,keyasint,omitempty"`
 }
 
-// CreateCircle begins the circle: its first change, first account and that account's
-// space. The founding box gets replica 1 of the circle shard and of the space.
+// CreateCircle creates the circle with its first roster change, its first account and that
+// account's personal space. The founding box gets replica 1 of the circle shard and of the space.
 type CreateCircle struct {
 	Change  roster.Change `cbor:"1,keyasint"`
 	Account Account       `cbor:"2,keyasint"`
 	Space   *Space        `cbor:"3,keyasint,omitempty"`
 }
 
-// AdmitBox lets a box in and gives it a replica of the circle shard, a learner. The
-// keeper's account is new, or nil when the circle knows the keeper already.
+// AdmitBox adds a box to the circle and gives it a learner replica of the circle shard. Account is
+// the keeper's new account, or nil if the keeper already has an account in the circle.
 type AdmitBox struct {
 	Change  roster.Change `cbor:"1,keyasint"`
 	Account *Account      `cbor:"2,keyasint,omitempty"`
 	Space   *SpaceSpec    `cbor:"3,keyasint,omitempty"`
-	// SupportedLevel is the level that the joiner reads. Callers always set it; the node leaves it
-	// out while the circle is at level 1.
+	// SupportedLevel is the highest format level that the joining box can read. Callers always set
+	// it; the node clears it while the circle is at level 1.
 	SupportedLevel uint64 `cbor:"4,keyasint,omitempty"`
 }
 
-// RosterChange carries a change that is complete by its own signatures: a rename,
-// a retirement, or one that all needed keepers signed at once.
+// RosterChange applies a roster change that already has all the signatures it needs: a rename, a
+// retirement, or a change that all required keepers signed at once.
 type RosterChange struct {
 	Change roster.Change `cbor:"1,keyasint"`
 }
 
-// SignPetition adds signatures to a change that needs several keepers, and makes
-// the change when they suffice.
+// SignPetition adds signatures to a roster change that several keepers must sign, and applies the
+// change once it has enough signatures.
 type SignPetition struct {
 	Change roster.Change `cbor:"1,keyasint"`
-	// ElapsedDueAt is the Due of an inheritance that the proposer has seen wait for InheritanceDelay,
-	// by its own running time. Nothing else completes one, and this never begins one.
+	// ElapsedDueAt is the DueAt of an inheritance petition for which the proposer has waited
+	// InheritanceDelay, measured in its own running time. Only a command with this field can
+	// complete an inheritance, and such a command never opens a petition.
 	ElapsedDueAt int64 `cbor:"2,keyasint,omitempty"`
 }
 
-// PutAccount makes an account (If zero) or changes the one whose Version is If.
-// Devices, Created and Version are the directory's own and ignored on a change.
+// PutAccount creates an account if IfVersion is zero. Otherwise it updates the account whose
+// Version equals IfVersion. An update ignores AppPasswords, Created and Version, which the state
+// machine maintains.
 type PutAccount struct {
 	Account   Account `cbor:"1,keyasint"`
 	IfVersion uint64  `cbor:"2,keyasint,omitempty"`
-	// Space is made along with a new account.
+	// Space is created together with a new account.
 	Space *SpaceSpec `cbor:"3,keyasint,omitempty"`
 }
 
-// RemoveAccount ends an account; a keeper of an active box cannot be removed. The
-// account's space stays; its albums and sites go to their heirs.
+// RemoveAccount removes an account. The keeper of an active box cannot be removed. The account's
+// personal space stays, and its albums and sites pass to their heirs.
 type RemoveAccount struct {
 	ID        ident.AccountID `cbor:"1,keyasint"`
 	IfVersion uint64          `cbor:"2,keyasint"`
 }
 
-// AddAppPassword gives an account one more device password.
+// AddAppPassword adds an app password to an account.
 type AddAppPassword struct {
 	Account     ident.AccountID `cbor:"1,keyasint"`
 	AppPassword AppPassword     `cbor:"2,keyasint"`
 }
 
-// RemoveAppPassword takes a device password away.
+// RemoveAppPassword removes an app password from an account.
 type RemoveAppPassword struct {
 	Account       ident.AccountID `cbor:"1,keyasint"`
 	AppPasswordID string          `cbor:"2,keyasint"`
 }
 
-// UpdateSpace changes Title, Copies and Listed of the space whose Version is If.
+// UpdateSpace changes Title, Copies and IsSharedFolder of the space whose Version equals IfVersion.
 type UpdateSpace struct {
 	Space     Space  `cbor:"1,keyasint"`
 	IfVersion uint64 `cbor:"2,keyasint"`
 }
 
-// SetPlacement replaces the placement of a shard whose Version is If. Replicas
-// that stay keep ID and box, new ones take unused IDs on active boxes.
+// SetPlacement replaces the placement of a shard if the placement's Version equals IfVersion.
+// Replicas that stay must keep their ID and box. New replicas must have unused IDs and be on active
+// boxes.
 type SetPlacement struct {
 	Shard         ident.ShardID       `cbor:"1,keyasint"`
 	IfVersion     uint64              `cbor:"2,keyasint"`
@@ -153,70 +157,75 @@ type SetBoxSettings struct {
 	Settings BoxSettings `cbor:"1,keyasint"`
 }
 
-// UseInvite makes an account with an invite and uses the invite up.
+// UseInvite creates an account from an invite and consumes the invite.
 type UseInvite struct {
 	Hash    [32]byte   `cbor:"1,keyasint"`
 	Account Account    `cbor:"2,keyasint"`
 	Space   *SpaceSpec `cbor:"3,keyasint,omitempty"`
 }
 
-// ResultCode says how a command ended; the empty Code means that it was done.
+// ResultCode is the result of a command. The empty string means success.
 type ResultCode string
 
-// The ways in which a command can end. The texts are stored and never change.
+// The result codes. Their string values are stored and must never change.
 const (
 	Done ResultCode = ""
-	// PetitionPending: the petition was signed and needs further keepers, or time (InheritanceDelay).
+	// PetitionPending means that the signatures were recorded, but the petition needs more keepers
+	// or more time (see InheritanceDelay).
 	PetitionPending ResultCode = "waiting"
-	// Invalid: a field is outside of its limits.
+	// Invalid means that a field is outside its limits.
 	Invalid ResultCode = "invalid"
-	// InactiveBox: the proposing box is not an active one.
+	// InactiveBox means that the proposing box, or a box that the command names, is not an active
+	// member of the circle.
 	InactiveBox ResultCode = "stranger"
-	// NotAuthorized: another box or keeper decides that.
+	// NotAuthorized means that the decision belongs to another box or keeper.
 	NotAuthorized ResultCode = "not-yours"
-	// Rejected: the roster refuses the change: a bad signature, a name taken, a repeat.
+	// Rejected means that the roster rejects the change, for example because of a bad signature, a
+	// name that is taken, or a repetition.
 	Rejected ResultCode = "refused"
-	// VersionConflict: the record is not the one that the proposer saw.
+	// VersionConflict means that the record has changed since the proposer read it.
 	VersionConflict ResultCode = "changed"
-	// NotFound: there is no such account, space, device or invite.
+	// NotFound means that the account, space, app password or invite does not exist.
 	NotFound ResultCode = "missing"
-	// AlreadyExists: there is such an account, space or device already.
+	// AlreadyExists means that the account, space or app password already exists.
 	AlreadyExists ResultCode = "exists"
-	// NameTaken: another account or space has that name.
+	// NameTaken means that another account or space has the name.
 	NameTaken ResultCode = "name-taken"
-	// LimitReached: there are as many as there may be.
+	// LimitReached means that the maximum number of such records has been reached.
 	LimitReached ResultCode = "full"
-	// StillKeeper: the account still keeps an active box.
+	// StillKeeper means that the account is still the keeper of an active box.
 	StillKeeper ResultCode = "keeps-a-box"
-	// WouldLoseQuorum: the circle could decide nothing without the boxes that part. They give their votes
-	// away first; see View.PendingDepartures.
+	// WouldLoseQuorum means that the circle would have no quorum without the boxes that are
+	// leaving. Those boxes must give up their votes first; see [View.PendingDepartures].
 	WouldLoseQuorum ResultCode = "still-votes"
-	// InviteExpired: the invite is too old.
+	// InviteExpired means that the invite has expired.
 	InviteExpired ResultCode = "expired"
-	// BoxTooOld: the box to be admitted does not read the circle's level.
+	// BoxTooOld means that the box to be admitted does not support the circle's format level.
 	BoxTooOld ResultCode = "too-old"
-	// CircleLevelTooLow: the command needs a higher level than the circle has.
+	// CircleLevelTooLow means that the command needs a higher format level than the circle has.
 	CircleLevelTooLow ResultCode = "too-new"
 )
 
-// Outcome is what became of a command.
+// Outcome is the result of applying a command.
 type Outcome struct {
 	Code ResultCode `cbor:"1,keyasint,omitempty"`
-	// Index is the command's place in the log, and the Version of what it wrote.
+	// Index is the command's log index, which is also the Version of the records that it wrote.
 	Index uint64 `cbor:"2,keyasint,omitempty"`
-	// Replica is what an admitted box got in the circle shard.
+	// Replica is the replica ID that an admitted box got in the circle shard.
 	Replica ident.ReplicaID `cbor:"3,keyasint,omitempty"`
-	// MissingSignatures is how many more keepers a waiting petition needs.
+	// MissingSignatures is the number of further keepers who must sign a pending petition.
 	MissingSignatures int `cbor:"4,keyasint,omitempty"`
 }
 
-// commandPayload is one kind of command.
+// commandPayload is implemented by the payload of each kind of command. The check method validates
+// the payload on its own, and apply executes it against the state.
 type commandPayload interface {
 	check() error
 	apply(*txn) ResultCode
 }
 
-// payload returns the one thing that the command asks for.
+// payload returns the command's payload. It returns ErrUnknownCommand unless exactly one payload is
+// set.
 func (c *Command) payload() (commandPayload, error) {
 	var found commandPayload
 	n := 0
@@ -285,7 +294,8 @@ func (c *Command) check() error {
 	return nil
 }
 
-// EncodeCommand refuses what DecodeCommand would refuse.
+// EncodeCommand validates and encodes a command. It rejects everything that DecodeCommand would
+// reject.
 func EncodeCommand(c Command) ([]byte, error) {
 	if err := c.check(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrMalformedCommand, err)
@@ -300,7 +310,7 @@ func EncodeCommand(c Command) ([]byte, error) {
 	return b, nil
 }
 
-// DecodeCommand reads one command and checks all its limits.
+// DecodeCommand decodes a command and validates it against all limits.
 func DecodeCommand(b []byte) (Command, error) {
 	if len(b) > MaxCommandSize {
 		return Command{}, fmt.Errorf("directory: command of %d bytes: %w", len(b), wire.ErrTooLarge)
@@ -339,7 +349,7 @@ func (a *AdmitBox) check() error {
 	return errors.Join(a.Account.check(), checkOptionalSpace(a.Space))
 }
 
-func (r *RosterChange) check() error { return nil } // the roster checks its own
+func (r *RosterChange) check() error { return nil } // the roster validates its own changes
 func (p *SignPetition) check() error { return nil }
 func (p *PutAccount) check() error {
 	return errors.Join(p.Account.check(), checkOptionalSpace(p.Space))

@@ -9,24 +9,26 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// Takeover is the first entry of a new era of the circle shard: one box goes on
-// without those that are lost. Replica is the number under which it does, above all
-// that were ever given out; the other boxes that are left get the numbers after it.
+// Takeover is the first log entry of a new era of the circle shard, in which one box continues
+// without the boxes that are lost. Replica is that box's new replica ID, which must be higher than
+// all IDs ever assigned. The other remaining boxes get the IDs that follow it.
 type Takeover struct {
 	Change  roster.Change   `cbor:"1,keyasint"`
 	Replica ident.ReplicaID `cbor:"2,keyasint"`
 }
 
-// BeginEra begins a new era of a space that lost most of its voters, from the
-// replica of one box that is left. Voters are the boxes that vote in it, by the word
-// of that replica; most of them must be out of the circle, unless the space is lost.
-// An empty ID stands for a voter whose box has replaced it with a newer replica. Every
-// release counts that as out of the circle.
+// BeginEra begins a new era of a space that has lost most of its voters, starting from the replica
+// of one remaining box.
+//
+// Voters lists the voting boxes as reported by that replica. Unless the space is lost, so many of
+// them must be out of the circle that the rest are no majority. An empty ID stands for a voter that
+// its box has replaced with a newer replica. Every release counts such a voter as out of the
+// circle.
 type BeginEra struct {
 	Shard     ident.ShardID   `cbor:"1,keyasint"`
 	IfVersion uint64          `cbor:"2,keyasint"` // Placement.Version
 	Box       ident.BoxID     `cbor:"3,keyasint"`
-	Replica   ident.ReplicaID `cbor:"4,keyasint"` // its new number, at least Placement.NextReplicaID
+	Replica   ident.ReplicaID `cbor:"4,keyasint"` // its new replica ID, at least Placement.NextReplicaID
 	Voters    []ident.BoxID   `cbor:"5,keyasint"`
 }
 
@@ -34,7 +36,7 @@ func (k *Takeover) check() error {
 	if k.Replica == 0 {
 		return errors.New("a takeover without a replica")
 	}
-	return nil // the roster checks its own
+	return nil // the roster validates its own changes
 }
 
 func (b *BeginEra) check() error {
@@ -51,7 +53,7 @@ func (k *Takeover) apply(t *txn) ResultCode {
 	}
 	p, ok := t.Placement(ident.CircleShard)
 	if !ok || k.Replica < p.NextReplicaID {
-		return Invalid // Invariant: a replica ID never names another replica.
+		return Invalid // Invariant: a replica ID is never reused.
 	}
 	if code := t.appendToRoster(k.Change); code != Done {
 		return code
@@ -60,7 +62,8 @@ func (k *Takeover) apply(t *txn) ResultCode {
 	return t.beginCircleEra(body.Box, k.Replica)
 }
 
-// beginCircleEra makes one box the only voter of the circle shard, and gives the other members the numbers after its own.
+// beginCircleEra makes one box the only voter of the circle shard, with replica ID id. The other
+// members become learners with the IDs that follow.
 func (t *txn) beginCircleEra(box ident.BoxID, id ident.ReplicaID) ResultCode {
 	first := placement.Replica{ID: id, Box: box, Role: placement.Voter}
 	next := Placement{Replicas: []placement.Replica{first}, NextReplicaID: id + 1, Era: t.roster.Era(), EraFirstReplica: id}
@@ -86,11 +89,11 @@ func (b *BeginEra) apply(t *txn) ResultCode {
 	case p.Version != b.IfVersion:
 		return VersionConflict
 	case b.Replica < p.NextReplicaID:
-		return Invalid // Invariant: a replica ID never names another replica.
+		return Invalid // Invariant: a replica ID is never reused.
 	case !t.isActiveBox(b.Box):
 		return InactiveBox
 	case p.Lost == nil && !t.hasLostQuorum(b.Shard, b.Voters):
-		return Rejected // they may go on, or may have gone on
+		return Rejected // the other voters can continue, or may already have
 	}
 	t.putPlacement(b.Shard, Placement{
 		Replicas:      []placement.Replica{{ID: b.Replica, Box: b.Box, Role: placement.Voter}},
@@ -102,8 +105,9 @@ func (b *BeginEra) apply(t *txn) ResultCode {
 	return Done
 }
 
-// hasLostQuorum reports whether so many of the voters are out of the circle that the
-// others are no majority. Of one that came back by a marriage the proposer knows whether its replica did.
+// hasLostQuorum reports whether so many voters are out of the circle that the rest are not a
+// majority. A box that returned through a circle merge counts as out; the proposer knows whether
+// its replica returned too.
 func (t *txn) hasLostQuorum(space ident.ShardID, voters []ident.BoxID) bool {
 	remaining := slices.DeleteFunc(slices.Clone(voters), func(b ident.BoxID) bool { return !t.isActiveBox(b) || t.ReplicaIDFloor(space, b) != 0 })
 	return len(remaining) <= len(voters)/2

@@ -25,7 +25,7 @@ func TestTakeover_AssignsNewReplicaIDs(t *testing.T) {
 	c, m := newCircleWithMembers(t, 3)
 	before, _ := c.view().Placement(ident.CircleShard)
 	c.applyExpect(Invalid, m[0], c.takeoverCommand(m[0], before.NextReplicaID-1, m[1]))
-	c.applyExpect(Rejected, m[2], c.takeoverCommand(m[0], 100, m[1])) // another box's
+	c.applyExpect(Rejected, m[2], c.takeoverCommand(m[0], 100, m[1])) // another box's takeover
 	c.applyExpect(Invalid, m[0], Command{RosterChange: &RosterChange{c.takeoverCommand(m[0], 100, m[1]).Takeover.Change}})
 	out := c.applyExpect(Done, m[0], c.takeoverCommand(m[0], 100, m[1]))
 	if out.Replica != 100 {
@@ -40,7 +40,7 @@ func TestTakeover_AssignsNewReplicaIDs(t *testing.T) {
 		t.Error("the roster does not say so")
 	}
 	c.applyExpect(InactiveBox, m[1], Command{LogEvent: &Event{Type: "hello"}})
-	// A plan that comes after keeps the era.
+	// A later placement change preserves the era.
 	c.applyExpect(Done, m[0], Command{SetPlacement: &SetPlacement{
 		Shard: ident.CircleShard, IfVersion: p.Version, Replicas: p.Replicas[:1], NextReplicaID: p.NextReplicaID,
 	}})
@@ -63,9 +63,9 @@ func TestBeginEra_RequiresLostQuorum(t *testing.T) {
 		return Command{BeginEra: &b}
 	}
 	unchanged := func(*BeginEra) {}
-	c.applyExpect(Rejected, m[0], begin(unchanged)) // all three may go on
+	c.applyExpect(Rejected, m[0], begin(unchanged)) // all three voters can continue
 	c.applyExpect(Done, m[0], Command{RosterChange: &RosterChange{c.lostBoxChange(m[1], m[0], m[2])}})
-	c.applyExpect(Rejected, m[0], begin(unchanged)) // two of three may go on
+	c.applyExpect(Rejected, m[0], begin(unchanged)) // two of three voters can continue
 	c.applyExpect(Done, m[0], Command{RosterChange: &RosterChange{c.lostBoxChange(m[2], m[0])}})
 	c.applyExpect(VersionConflict, m[0], begin(func(b *BeginEra) { b.IfVersion++ }))
 	c.applyExpect(NotFound, m[0], begin(func(b *BeginEra) { b.Shard = 99 }))
@@ -78,7 +78,7 @@ func TestBeginEra_RequiresLostQuorum(t *testing.T) {
 		!slices.Equal(got.Replicas, []placement.Replica{{ID: p.NextReplicaID + 5, Box: m[0].boxID(), Role: placement.Voter}}) {
 		t.Errorf("got %+v", got)
 	}
-	c.applyExpect(VersionConflict, m[0], begin(func(b *BeginEra) { b.IfVersion = p.Version })) // somebody else's offer, too late
+	c.applyExpect(VersionConflict, m[0], begin(func(b *BeginEra) { b.IfVersion = p.Version })) // another box's proposal, which arrives too late
 }
 
 func TestBeginEra_RejectsInvalidFields(t *testing.T) {

@@ -10,45 +10,55 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// A refusal has notice, in hours that the refusing box has run together with the circle: no clock on a wall shortens it,
-// and it stands still while nobody could download from there.
+// A box that refuses an account must give notice before it evicts the account's data. The notice
+// period is counted in hours during which the refusing box ran and was connected to the circle. A
+// wrong wall clock therefore cannot shorten the period, and the period pauses while nobody could
+// download from the box.
 const (
-	// MaxUnreadHours is how long the notice waits for the person to read of it.
+	// MaxUnreadHours is how long the start of the notice period waits for the user to read the
+	// notice.
 	MaxUnreadHours = 60 * 24
-	// NoticePeriodHours is how long it lasts.
+	// NoticePeriodHours is the length of the notice period.
 	NoticePeriodHours = 30 * 24
 )
 
-// EvictionNotice is the notice for one entry of BoxSettings.RefusedAccounts.
+// EvictionNotice tracks the notice period for one entry of [BoxSettings.RefusedAccounts].
 type EvictionNotice struct {
-	// IssuedAt is when it began, Read when the person read of it, zero until they have: Unix milliseconds, only to be shown.
+	// IssuedAt is when the notice was issued. ReadAt is when the user read it, or zero if they have
+	// not. Both are in Unix milliseconds and are only for display.
 	IssuedAt int64 `cbor:"1,keyasint,omitempty"`
 	ReadAt   int64 `cbor:"2,keyasint,omitempty"`
-	// ElapsedHours have passed, of MaxUnreadHours and then of NoticePeriodHours. Reading skips the rest of the first.
+	// ElapsedHours counts the hours that have passed, first of MaxUnreadHours and then of
+	// NoticePeriodHours. Reading the notice skips the rest of MaxUnreadHours.
 	ElapsedHours int64 `cbor:"3,keyasint,omitempty"`
-	// Version is the log index at which it began or was read; zero: the circle has not noted it yet.
+	// Version is the log index at which the notice was issued or read. Zero means that the circle
+	// has not recorded the notice yet.
 	Version uint64 `cbor:"4,keyasint,omitempty"`
-	// CoveredReplicas are the copies that it is about. It begins again for any other: nobody was told of that.
+	// CoveredReplicas holds the replicas that the notice applies to. The notice restarts for any
+	// other replica, because the user was not told about that one.
 	CoveredReplicas map[ident.ShardID]CoveredReplica `cbor:"5,keyasint,omitempty"`
 }
 
-// CoveredReplica is one copy under notice.
+// CoveredReplica is a replica to which an eviction notice applies.
 type CoveredReplica struct {
 	Replica ident.ReplicaID `cbor:"1,keyasint,omitempty"`
-	// IsLastCopy: no willing box holds the space, and this notice says that nothing will be left.
+	// IsLastCopy means that no willing box holds the space, and that this notice warns that no copy
+	// will remain.
 	IsLastCopy bool `cbor:"2,keyasint,omitempty"`
 }
 
-// Remaining returns how much of the notice is left if nobody reads it; the hour that runs is among it.
+// Remaining returns the time until the notice expires if nobody reads it. The result includes the
+// current hour.
 func (r EvictionNotice) Remaining() time.Duration {
 	return time.Duration(max(MaxUnreadHours+NoticePeriodHours-r.ElapsedHours, 0)) * time.Hour
 }
 
-// IsExpired reports whether the box need not keep even the last copy.
+// IsExpired reports whether the notice has expired, so that the box may delete even the last copy.
 func (r EvictionNotice) IsExpired() bool { return r.Remaining() == 0 }
 
-// EvictionNotices returns the notice for everybody whom a box refuses, as it holds now; none below level 2, where none runs.
-// Where one is not as BoxSettings.EvictionNotices has it, AdvanceNotice notes that.
+// EvictionNotices returns the current eviction notice for each account that a box refuses. It
+// returns nil at level 1, which has no notices. If a result differs from the stored
+// [BoxSettings.EvictionNotices], an AdvanceNotice command records it.
 func (v View) EvictionNotices(box ident.BoxID) map[ident.AccountID]EvictionNotice {
 	s := v.BoxSettings(box)
 	return v.computeNotices(box, s.RefusedAccounts, s.EvictionNotices)
@@ -76,7 +86,8 @@ func (v View) computeNotices(box ident.BoxID, refusedAccounts []ident.AccountID,
 	return all
 }
 
-// withReplica returns the notice with one more copy. It begins again unless it has told of that.
+// withReplica returns the notice with one more replica added. The notice restarts unless it has
+// already announced that replica.
 func (r EvictionNotice) withReplica(space ident.ShardID, c CoveredReplica, announced bool) EvictionNotice {
 	// mutant: an old notice holds for the last copy
 	if !announced {
@@ -89,8 +100,9 @@ func (r EvictionNotice) withReplica(space ident.ShardID, c CoveredReplica, annou
 	return r
 }
 
-// coveredReplica says what a refusing box holds of a space, and whether the notice that was noted has told of that. Of several
-// refusing boxes one must have the Last; another has it, too, once it will not be over before that.
+// coveredReplica returns the replica of a space that a refusing box holds, and reports whether the
+// stored notice has announced it. If several refusing boxes hold the space, one of their notices
+// must have IsLastCopy set. Another notice gets the flag too if it will not expire before that one.
 func (v View) coveredReplica(box ident.BoxID, s Space, stored EvictionNotice) (covered CoveredReplica, announced bool) {
 	p, _ := v.Placement(s.ID)
 	var hasWillingHolder, anotherIsLast, outlasts bool
@@ -116,14 +128,15 @@ func (v View) coveredReplica(box ident.BoxID, s Space, stored EvictionNotice) (c
 	return CoveredReplica{id, true}, false
 }
 
-// activeReplicas returns the replicas of a placement whose boxes are in the circle.
+// activeReplicas returns the replicas of a placement that are on active boxes.
 func (v View) activeReplicas(p Placement) []placement.Replica {
 	r := v.Roster()
 	return slices.DeleteFunc(slices.Clone(p.Replicas), func(replica placement.Replica) bool { return r == nil || !r.IsActive(replica.Box) })
 }
 
-// noticesToStore notes the notices of a box that is to refuse some people. They are the circle's own: nobody who changes
-// settings can lose one, or bring hours.
+// noticesToStore returns the notices to store for a box that refuses the given accounts. Only the
+// state machine maintains notices, so a change of settings can neither drop a notice nor add hours
+// to it.
 func (t *txn) noticesToStore(box ident.BoxID, refusedAccounts []ident.AccountID) map[ident.AccountID]EvictionNotice {
 	all := t.computeNotices(box, refusedAccounts, t.BoxSettings(box).EvictionNotices)
 	for account, r := range all {
@@ -133,7 +146,7 @@ func (t *txn) noticesToStore(box ident.BoxID, refusedAccounts []ident.AccountID)
 	return all
 }
 
-// updateNotice changes that of one person at a box.
+// updateNotice applies change to one account's eviction notice at a box.
 func (t *txn) updateNotice(box ident.BoxID, account ident.AccountID, change func(*EvictionNotice)) ResultCode {
 	s := t.BoxSettings(box)
 	s.EvictionNotices = t.noticesToStore(box, s.RefusedAccounts)
@@ -147,8 +160,8 @@ func (t *txn) updateNotice(box ident.BoxID, account ident.AccountID, change func
 	return Done
 }
 
-// MarkNoticeRead notes that a person has read, at whatever house, that a box refuses them.
-// The first time counts.
+// MarkNoticeRead records that a user has read the notice that a box refuses their data. The user
+// can read it at any house. Only the first time counts.
 type MarkNoticeRead struct {
 	Box     ident.BoxID     `cbor:"1,keyasint"`
 	Account ident.AccountID `cbor:"2,keyasint"`
@@ -169,8 +182,9 @@ func (r *MarkNoticeRead) apply(t *txn) ResultCode {
 	})
 }
 
-// AdvanceNotice says that the proposing box has run for so many more Hours since it saw the notice whose Version is If.
-// For any other it only notes the notice as it holds now.
+// AdvanceNotice reports that the proposing box has run for Hours more hours since it saw the notice
+// whose Version equals IfVersion. If the version differs, the command only stores the current
+// notice.
 type AdvanceNotice struct {
 	Account   ident.AccountID `cbor:"1,keyasint"`
 	IfVersion uint64          `cbor:"2,keyasint,omitempty"`
@@ -192,7 +206,7 @@ func (c *AdvanceNotice) apply(t *txn) ResultCode {
 	})
 }
 
-// IsRecorded reports whether the circle has noted a notice as it holds.
+// IsRecorded reports whether the circle has recorded the notice in its current form.
 func (r EvictionNotice) IsRecorded(stored EvictionNotice) bool {
 	return r.Version != 0 && maps.Equal(r.CoveredReplicas, stored.CoveredReplicas)
 }

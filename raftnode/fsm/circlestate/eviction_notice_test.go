@@ -10,7 +10,7 @@ import (
 
 const day = 24 * time.Hour
 
-// evictionFixture is a circle of level 2 whose three boxes hold the files of the person a.
+// evictionFixture is a circle of level 2 whose three boxes hold the personal space of user a.
 type evictionFixture struct {
 	*testCircle
 	boxes []testMember
@@ -69,7 +69,7 @@ func TestEvictionNotice_StartsWhenReadOrAfterSixtyDays(t *testing.T) {
 		h.wantDaysLeft(1, 90)
 		h.advanceDays(1, readOn/2)
 		h.advanceDays(1, readOn-readOn/2)
-		h.now += 1 << 40 // no clock matters
+		h.now += 1 << 40 // the wall clock has no effect
 		h.markRead(1)
 		h.markRead(1)
 		h.setRefusedAccounts(1, accountIDOf("a"), accountIDOf("b"))
@@ -91,7 +91,8 @@ func TestEvictionNotice_IgnoresStaleHours(t *testing.T) {
 	h.wantDaysLeft(1, 90)
 }
 
-// Whoever read that another house keeps the files was not told that nothing will be left.
+// A user who was told that another house keeps the files has not been warned that no copy will
+// remain.
 func TestEvictionNotice_RestartsForLastCopy(t *testing.T) {
 	h := newEvictionFixture(t)
 	for box := range 2 {
@@ -102,13 +103,14 @@ func TestEvictionNotice_RestartsForLastCopy(t *testing.T) {
 	h.evictSpace(Rejected)
 	h.advanceDays(0, 0)
 	h.wantDaysLeft(0, 90)
-	h.wantDaysLeft(1, 0) // one is enough
+	h.wantDaysLeft(1, 0) // restarting one of the notices is enough
 	h.evictSpace(Rejected)
 	h.advanceDays(0, 90)
 	h.evictSpace(Done)
 }
 
-// The keeper who refused first does not wait for another 90 days because the other's notice was over an hour sooner.
+// The keeper who refused first does not have to wait another 90 days just because another box's
+// notice expired an hour earlier.
 func TestEvictionNotice_LaterExpiryDoesNotRestart(t *testing.T) {
 	h := newEvictionFixture(t)
 	h.setRefusedAccounts(0, accountIDOf("a"))

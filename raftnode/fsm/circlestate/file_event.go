@@ -9,35 +9,38 @@ import (
 	"redhen/provision/ident"
 )
 
-// FileEvent is a row of the diary that says what became of files. It is for their owner's eyes alone.
+// FileEvent is an event that reports what happened to some files. Only the owner of the files may
+// see it.
 type FileEvent struct {
 	Kind         FileEventKind
 	Owner        ident.AccountID
-	Names        []string // of a file in a removed folder: "folder/file"
-	OmittedCount int      // for whose names the row had no place
+	Names        []string // a file in a removed folder is named "folder/file"
+	OmittedCount int      // number of files whose names did not fit into the event
 }
 
-// FileEventKind is what became of files. Its values are stored and never change.
+// FileEventKind says what happened to the files of a FileEvent. Its values are stored and must
+// never change.
 type FileEventKind string
 
-// The fates.
+// The kinds of file event.
 const (
-	TrashPurgedEarly      FileEventKind = "room-made"   // removed files went before their time, because a disk was full
-	ConflictCopyCreated   FileEventKind = "kept-beside" // what a box apart said yes to stands beside a rival, under these names
-	AckedWriteRejected    FileEventKind = "not-done"    // what a box apart said yes to was refused later
+	TrashPurgedEarly      FileEventKind = "room-made"   // trash was purged early because a disk was full
+	ConflictCopyCreated   FileEventKind = "kept-beside" // writes acknowledged during a partition became these conflict copies
+	AckedWriteRejected    FileEventKind = "not-done"    // writes acknowledged during a partition were rejected later
 	UnreplicatedWriteLost FileEventKind = "not-sent"    // a disk lost the changes before another house had them
-	// EditConflict: two edits changed the same field of the events or contacts of these titles.
+	// EditConflict means that two edits changed the same field of the calendar events or contacts
+	// with these titles.
 	EditConflict FileEventKind = "edit-conflict"
 )
 
 const (
 	maxNameAttrs  = 14
-	nameSeparator = "//" // between the names in a field
+	nameSeparator = "//" // separates the names within one attribute
 )
 
 func nameAttrKey(i int) string { return "names-" + strconv.Itoa(i) }
 
-// ToEvent returns the row as it is stored.
+// ToEvent converts r to the form in which it is stored in the event log.
 func (r FileEvent) ToEvent() *Event {
 	attrs := map[string]string{"account": string(r.Owner)}
 	field := 0
@@ -58,13 +61,13 @@ func (r FileEvent) ToEvent() *Event {
 	return &Event{Type: string(r.Kind), Attrs: attrs}
 }
 
-// AsFileEvent reads such a row; false for any other.
+// AsFileEvent decodes e as a FileEvent. It returns false for any other type of event.
 func (e Event) AsFileEvent() (r FileEvent, ok bool) {
 	if r.Kind = FileEventKind(e.Type); !slices.Contains([]FileEventKind{TrashPurgedEarly, ConflictCopyCreated, AckedWriteRejected, UnreplicatedWriteLost, EditConflict}, r.Kind) {
 		return r, false
 	}
 	r.Owner = ident.AccountID(e.Attrs["account"])
-	r.OmittedCount, _ = strconv.Atoi(e.Attrs["more"]) // a text that is no number counts as none
+	r.OmittedCount, _ = strconv.Atoi(e.Attrs["more"]) // a value that is not a number counts as zero
 	for i := range maxNameAttrs {
 		if names := e.Attrs[nameAttrKey(i)]; names != "" {
 			r.Names = append(r.Names, strings.Split(names, nameSeparator)...)

@@ -7,16 +7,18 @@ import (
 	"redhen/provision/roster"
 )
 
-// Where a disk has forgotten what it promised, two sides may go on within one era, and nobody has signed
-// when. The commands and the diary that both remember tell it.
+// If a disk loses data that it had acknowledged, two sides of a circle can diverge within one era,
+// and no signed roster change records when that happened. The point of divergence is found from the
+// commands and events that both sides remember.
 
-// forkPoint is where two sides parted.
+// forkPoint is the point at which two circle states diverged.
 type forkPoint struct {
-	index uint64 // of the last command that both have applied
-	time  int64  // of the last row that both have in the diary; they parted no sooner
+	index uint64 // log index of the last command that both applied
+	time  int64  // of the last common event; they diverged no earlier
 }
 
-// findForkPoint reports whether mine has applied a command that theirs is known not to have in its place.
+// findForkPoint returns the point up to which two states agree. It also reports whether source has
+// applied a command that target is known not to have at the same position.
 func findForkPoint(source, target View) (f forkPoint, forked bool) {
 	for k, id := range source.r.ScanReverse([]byte{tableCommandOrder}, nil) {
 		if len(id) == 16 && bytes.Equal(id, target.r.Get(k)) {
@@ -36,12 +38,13 @@ func findForkPoint(source, target View) (f forkPoint, forked bool) {
 	return f, forked
 }
 
-// remembersCommandsOf reports whether v would still know the last command of an earlier state.
+// remembersCommandsOf reports whether v would still remember the last command of an earlier state.
 func (v View) remembersCommandsOf(earlier View) bool {
 	return v.readMeta().NextCommand < earlier.readMeta().NextCommand+MaxRememberedCommands
 }
 
-// IsSuccessorOf reports whether v has all that an earlier state has, as every later state of the same log does.
+// IsSuccessorOf reports whether v contains everything that an earlier state contains. This is true
+// for every later state of the same log.
 func (v View) IsSuccessorOf(earlier View) bool {
 	if v.remembersCommandsOf(earlier) {
 		_, forked := findForkPoint(earlier, v)
@@ -50,9 +53,10 @@ func (v View) IsSuccessorOf(earlier View) bool {
 	return roster.CommonPrefixLen(v.Roster(), earlier.Roster()) == earlier.Roster().Len() && len(BranchCommands(earlier, v, "", false)) == 0
 }
 
-// appPasswordCutoffs tells which device passwords of an account, a in mine and t in theirs, were made or ended
-// on the branch: those that only mine has and are younger than made, and those that only theirs has and are
-// no younger than ended.
+// appPasswordCutoffs returns the times that determine which app passwords of an account were
+// created or removed on the branch. The account is a in the source and t in the target. An app
+// password that only the source has is new if it was created after createdAfter. An app password
+// that only the target has was removed on the branch if it was created at or before removedUntil.
 func (b *branchDiff) appPasswordCutoffs(a, t Account) (createdAfter, removedUntil int64) {
 	switch {
 	case b.fork == nil && b.autonomous:
@@ -67,7 +71,8 @@ func (b *branchDiff) appPasswordCutoffs(a, t Account) (createdAfter, removedUnti
 	return b.fork.time, b.fork.time
 }
 
-// mergeRosterChange brings the first change of the roster that theirs lacks and takes: it has its signatures still.
+// mergeRosterChange merges the first roster change that the target lacks and would accept. The
+// change still carries its original signatures.
 func (b *branchDiff) mergeRosterChange() {
 	common := roster.CommonPrefixLen(b.source.Roster(), b.target.Roster())
 	for _, change := range b.source.RosterChanges(uint64(common), roster.MaxSuffixLen) {
@@ -81,7 +86,8 @@ func (b *branchDiff) mergeRosterChange() {
 	}
 }
 
-// mergeReplicaIDs has theirs count the replicas that mine gave numbers to, or at least know that those are used.
+// mergeReplicaIDs makes the target adopt the replicas to which the source assigned IDs, or at least
+// mark those IDs as used.
 func (b *branchDiff) mergeReplicaIDs() {
 	for shard, m := range b.source.Placements() {
 		t, known := b.target.Placement(shard)
@@ -94,7 +100,8 @@ func (b *branchDiff) mergeReplicaIDs() {
 	}
 }
 
-// addIfAccepted adds a command if theirs would do it.
+// addIfAccepted adds a command if the target would apply it successfully, and reports whether it
+// did.
 func (b *branchDiff) addIfAccepted(c Command) bool {
 	t := &txn{View: b.target, cmd: c, meta: b.target.readMeta(), roster: b.target.Roster()}
 	t.cmd.ID, t.cmd.Proposer, t.cmd.Time = [16]byte{1}, b.box, 1

@@ -12,7 +12,7 @@ func TestBranchCommands_MergeForkWithinEra(t *testing.T) {
 			c.applyExpect(Done, m[0], add("a"))
 			c.applyExpect(Done, m[0], Command{LogEvent: &Event{Type: "together"}})
 			branch := c.fork()
-			c.index += 100 // IDs follow from it
+			c.index += 100 // command IDs are derived from the index
 			c.applyExpect(Done, m[0], Command{LogEvent: &Event{Type: "apart"}})
 			if tt.addedInTarget != "" {
 				c.applyExpect(Done, m[0], add(tt.addedInTarget))

@@ -10,32 +10,36 @@ import (
 	"redhen/provision/roster"
 )
 
-// ResetKeeperPassword sets the password of a keeper who lost the old one, and the key with it. It
-// ends all sessions, and puts a PendingKeeperKey aside. If is the account's Version.
+// ResetKeeperPassword sets a new password for a keeper who has lost the old one, and with it the
+// keeper key. It ends all sessions and stores the new key as a PendingKeeperKey. IfVersion is the
+// account's Version.
 type ResetKeeperPassword struct {
 	Account   ident.AccountID   `cbor:"1,keyasint"`
 	IfVersion uint64            `cbor:"2,keyasint"`
 	Password  []byte            `cbor:"3,keyasint"`
 	Key       ed25519.PublicKey `cbor:"4,keyasint"`
 	SealedKey []byte            `cbor:"5,keyasint"`
-	// Helper made the link, and must be a keeper who has their own key. Empty: somebody had the
-	// proposing box in hand, and its keeper counts as the helper. Account itself: the password
-	// of a PendingKeeperKey is changed, and its helper stays.
+	// Helper is the user who created the reset link, and must be a keeper who still has their own
+	// key. If Helper is empty, somebody had physical access to the proposing box, and that box's
+	// keeper counts as the helper. If Helper equals Account, the command changes the password of an
+	// existing pending key, whose helper stays the same.
 	Helper ident.AccountID `cbor:"6,keyasint,omitempty"`
 }
 
-// PendingKeeperKey is a keeper's new key. It becomes the account's by a roster.KindRekey that names
-// the same Key and Helper.
+// PendingKeeperKey is a keeper's new key after a password reset. It becomes the account's key
+// through a [roster.KindRekey] change that names the same Key and Helper.
 type PendingKeeperKey struct {
 	Key       ed25519.PublicKey `cbor:"1,keyasint"`
 	SealedKey []byte            `cbor:"2,keyasint"`
-	// Helper may know the password; empty when it was set at a box of the keeper's own.
+	// Helper is the user who may know the password. It is empty if the password was set at one of
+	// the keeper's own boxes.
 	Helper ident.AccountID `cbor:"3,keyasint,omitempty"`
-	// PasswordHash is the SHA-256 of Account.Password: a password that is set in another way ends the key.
+	// PasswordHash is the SHA-256 hash of Account.Password. Setting the password in any other way
+	// invalidates the pending key.
 	PasswordHash [32]byte `cbor:"4,keyasint"`
 }
 
-// PendingKeeperKey returns the key that waits for a keeper, if one does.
+// PendingKeeperKey returns a keeper's pending key, if there is a valid one.
 func (v View) PendingKeeperKey(id ident.AccountID) (PendingKeeperKey, bool) {
 	var k PendingKeeperKey
 	a, _ := v.Account(id)
@@ -45,15 +49,17 @@ func (v View) PendingKeeperKey(id ident.AccountID) (PendingKeeperKey, bool) {
 	return k, true
 }
 
-// HasKeeperKey reports whether somebody keeps a box, and has the key by which the roster knows them.
+// HasKeeperKey reports whether the user is the keeper of a box and still has the key by which the
+// roster knows them.
 func (v View) HasKeeperKey(id ident.AccountID) bool {
 	a, _ := v.Account(id)
 	key, isKeeper := v.Roster().KeeperKey(id)
 	return isKeeper && len(a.SealedKey) > 0 && key.Equal(a.KeeperKey)
 }
 
-// WithEffectiveKey returns an account with the key under which it gets a box. That is its PendingKeeperKey where
-// it keeps none any more: there is no word left for which anybody would have to vouch.
+// WithEffectiveKey returns the account with the key under which it would receive a box. That is the
+// pending key if the user does not keep a box any more, because the roster then has no key whose
+// replacement another keeper would have to vouch for.
 func (v View) WithEffectiveKey(a Account) Account {
 	_, isKeeper := v.Roster().KeeperKey(a.ID)
 	if next, hasPendingKey := v.PendingKeeperKey(a.ID); hasPendingKey && !isKeeper {
@@ -94,8 +100,9 @@ func (r *ResetKeeperPassword) apply(t *txn) ResultCode {
 	return Done
 }
 
-// resolveHelper returns who may know the new password; false when that cannot be told. Behind an
-// account that has lost its own key may stand whoever helped that one.
+// resolveHelper returns the user who may know the new password, or false if that cannot be
+// determined. An account that has lost its own key does not qualify, because it may be controlled
+// by whoever helped to reset it.
 func (r *ResetKeeperPassword) resolveHelper(t *txn) (ident.AccountID, bool) {
 	id := r.Helper
 	switch id {
@@ -111,12 +118,13 @@ func (r *ResetKeeperPassword) resolveHelper(t *txn) (ident.AccountID, bool) {
 	return id, t.HasKeeperKey(id)
 }
 
-// checkNewKeeper returns the account that a change names as keeper, as it is afterwards. The
-// key must be the one that this account's password opens: the chain cannot know that.
+// checkNewKeeper returns the account that a roster change names as keeper, as it will be after the
+// change. It checks that the key in the change is the one that the account's password unlocks,
+// which the roster cannot know.
 func (t *txn) checkNewKeeper(kind roster.Kind, body roster.KeeperChangeBody) (Account, ResultCode) {
 	a, ok := t.activeAccount(body.Keeper)
 	next, hasPendingKey := t.PendingKeeperKey(a.ID)
-	if hasPendingKey { // whether it may take the place of a key in the roster, the roster says
+	if hasPendingKey { // the roster decides whether it may replace an existing key
 		a.KeeperKey, a.SealedKey = next.Key, next.SealedKey
 	}
 	switch {
@@ -128,7 +136,8 @@ func (t *txn) checkNewKeeper(kind roster.Kind, body roster.KeeperChangeBody) (Ac
 	return a, Done
 }
 
-// applyKeeperChange does to accounts and settings what a change of the roster asks for, if it gives a box another keeper.
+// applyKeeperChange updates accounts and box settings after a roster change that gives a box a new
+// keeper. It does nothing for other changes.
 func (t *txn) applyKeeperChange(c roster.Change) ResultCode {
 	body, err := c.KeeperChangeBody()
 	if err != nil {
@@ -149,13 +158,14 @@ func (t *txn) applyKeeperChange(c roster.Change) ResultCode {
 	return Done
 }
 
-// adoptPendingKey stores an account that has its PendingKeeperKey for its own.
+// adoptPendingKey stores an account that has adopted its pending key, and deletes the pending key.
 func (t *txn) adoptPendingKey(a Account) {
 	t.putAccount(a)
 	t.delete(pendingKeeperKeyKey(a.ID))
 }
 
-// liftKeeperRestrictions ends what the keeper before decided against the new one, whose own box it is now.
+// liftKeeperRestrictions removes the refusal, the eviction notice and the quota that the previous
+// keeper of a box had set for its new keeper.
 func (t *txn) liftKeeperRestrictions(box ident.BoxID, keeper ident.AccountID) {
 	s := t.BoxSettings(box)
 	s.RefusedAccounts = slices.DeleteFunc(s.RefusedAccounts, func(id ident.AccountID) bool { return id == keeper })
@@ -164,7 +174,8 @@ func (t *txn) liftKeeperRestrictions(box ident.BoxID, keeper ident.AccountID) {
 	t.put(boxSettingsKey(box), s)
 }
 
-// keeperChangeEvent is a row for the diary about a box, its keeper by r, and the one whom a change names.
+// keeperChangeEvent returns an event about a box, its keeper according to r, and the new keeper
+// that a change names.
 func (t *txn) keeperChangeEvent(eventType string, r *roster.State, id ident.BoxID, to ident.AccountID) Event {
 	box, _ := r.Box(id)
 	house, _ := r.House(box.House)

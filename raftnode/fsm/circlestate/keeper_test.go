@@ -7,7 +7,8 @@ import (
 	"redhen/provision/roster"
 )
 
-// newCircleWithKeepers returns a circle of level 2 with n keepers and a guest, who all have their keys.
+// newCircleWithKeepers returns a circle of level 2 with n keepers and one guest, who all have their
+// keeper keys.
 func newCircleWithKeepers(t *testing.T, n int) (c *testCircle, m []testMember, guest testMember) {
 	c, m = newCircleWithMembers(t, n)
 	for _, k := range m {
@@ -43,7 +44,7 @@ func (c *testCircle) splitChange(m testMember, own bool, by ident.Key) roster.Ch
 func petitionCommand(c roster.Change) Command { return Command{SignPetition: &SignPetition{Change: c}} }
 func rosterCommand(c roster.Change) Command   { return Command{RosterChange: &RosterChange{Change: c}} }
 
-// wantLastEvent wants a last row in the diary, and so many petitions.
+// wantLastEvent checks the type of the latest event and the number of open petitions.
 func (c *testCircle) wantLastEvent(eventType string, petitions int) {
 	c.t.Helper()
 	v := c.view()
@@ -83,7 +84,7 @@ func TestHandover_RequiresRecipientsOwnKey(t *testing.T) {
 	c.applyExpect(PetitionPending, m[1], petitionCommand(roster.NewHandover(body, guest.keeper)))
 	c.applyExpect(PetitionPending, m[1], petitionCommand(c.lostBoxChange(m[0], m[1])))
 	c.applyExpect(Done, m[0], petitionCommand(offer))
-	c.wantLastEvent("box-handed-on", 1) // what was said of the box still stands
+	c.wantLastEvent("box-handed-on", 1) // the petition to declare the box lost stays open
 	c.applyExpect(StillKeeper, m[0], Command{RemoveAccount: &RemoveAccount{guest.account, c.account(guest.account).Version}})
 }
 
@@ -140,7 +141,7 @@ func TestInheritance_WaitsThirtyDaysAndLoginCancelsIt(t *testing.T) {
 	body := c.handoverBody(m[0], heir)
 	all := roster.NewInherit(body, heir.keeper, m[1].keeper, m[2].keeper)
 	c.applyExpect(Invalid, m[1], rosterCommand(all))
-	c.now = 0 // a box without a clock
+	c.now = 0 // a box whose clock is not set
 	c.applyExpect(PetitionPending, m[1], petitionCommand(all))
 	c.now = body.Time + InheritanceDelay - 10
 	c.applyExpect(PetitionPending, m[1], petitionCommand(all))
@@ -150,15 +151,15 @@ func TestInheritance_WaitsThirtyDaysAndLoginCancelsIt(t *testing.T) {
 	late := c.completeInheritanceCommand()
 	c.applyExpect(Done, m[2], NewAliveCommand(m[0].account))
 	c.wantLastEvent("heir-dropped", 0)
-	c.applyExpect(NotFound, m[1], late) // by a box that had not heard of it
+	c.applyExpect(NotFound, m[1], late) // from a box that had not seen the withdrawal
 
 	c.applyExpect(PetitionPending, m[1], petitionCommand(roster.NewInherit(body, heir.keeper)))
 	c.now += InheritanceDelay
-	c.applyExpect(PetitionPending, m[1], petitionCommand(all)) // the days count from here
+	c.applyExpect(PetitionPending, m[1], petitionCommand(all)) // the waiting period starts here
 	c.now += InheritanceDelay - 2
 	c.applyExpect(PetitionPending, m[1], c.completeInheritanceCommand())
-	c.applyExpect(PetitionPending, m[0], c.completeInheritanceCommand()) // by a clock in the heir's hands
-	c.applyExpect(PetitionPending, m[1], petitionCommand(all))           // a date alone may be wrong
+	c.applyExpect(PetitionPending, m[0], c.completeInheritanceCommand()) // from a box whose clock the heir controls
+	c.applyExpect(PetitionPending, m[1], petitionCommand(all))           // the date alone is not enough, since it may be wrong
 	c.applyExpect(Done, m[1], c.completeInheritanceCommand())
 	c.wantLastEvent("box-inherited", 0)
 }
@@ -185,13 +186,14 @@ func TestCircleSplit_PreservesQuorum(t *testing.T) {
 	first := c.splitChange(m[2], false, m[0].keeper)
 	c.applyExpect(PetitionPending, m[0], petitionCommand(first))
 	c.applyExpect(NotAuthorized, m[2], Command{DropPetition: &DropPetition{petitionID(first), m[2].account}})
-	c.applyExpect(PetitionPending, m[1], petitionCommand(c.splitChange(m[2], false, m[1].keeper))) // for the leader, which knows who votes
+	c.applyExpect(PetitionPending, m[1], petitionCommand(c.splitChange(m[2], false, m[1].keeper))) // left to the leader, which knows who votes
 	c.applyExpect(Done, m[0], rosterCommand(c.view().PendingDepartures()[0]))
 	c.wantLastEvent("box-parted", 0)
 	c.applyExpect(InactiveBox, m[2], Command{SetBoxSettings: &SetBoxSettings{}})
 }
 
-// completeInheritanceCommand is what a box proposes that has counted the days of the one petition.
+// completeInheritanceCommand returns the command that a box proposes once it has measured the
+// waiting period of the only open petition.
 func (c *testCircle) completeInheritanceCommand() Command {
 	p := c.view().Petitions()[0]
 	return Command{SignPetition: &SignPetition{Change: p.Change, ElapsedDueAt: p.DueAt}}
@@ -223,7 +225,7 @@ func TestHandover_FormerKeeperUsesPendingKey(t *testing.T) {
 	a.keeper = newTestMember(t, 8).keeper
 	c.applyExpect(Done, m[1], c.resetPasswordCommand(a, m[1].account))
 	c.applyExpect(Done, m[1], Command{SetBoxSettings: &SetBoxSettings{Settings: BoxSettings{SupportedLevel: 2, RefusedAccounts: []ident.AccountID{a.account}}}})
-	c.applyExpect(Rejected, m[1], rosterCommand(roster.NewHandover(c.handoverBody(m[1], a), m[1].keeper, a.keeper))) // a way round the box and the witness
+	c.applyExpect(Rejected, m[1], rosterCommand(roster.NewHandover(c.handoverBody(m[1], a), m[1].keeper, a.keeper))) // would bypass the signatures of the box and the witness
 	c.applyExpect(Done, m[1], rosterCommand(c.lostBoxChange(m[0], m[1], m[2])))
 	c.applyExpect(Done, m[1], rosterCommand(roster.NewHandover(c.handoverBody(m[1], a), m[1].keeper, a.keeper)))
 	if v := c.view(); !v.HasKeeperKey(a.account) || v.HasKeeperKey(m[1].account) || len(v.BoxSettings(m[1].boxID()).RefusedAccounts) > 0 {

@@ -8,11 +8,11 @@ import (
 	"redhen/provision/roster"
 )
 
-// Level returns the level of formats that the circle has agreed to, at least 1.
+// Level returns the format level that the circle has agreed on, which is at least 1.
 func (v View) Level() uint64 { return max(v.StoredLevel(), 1) }
 
-// BoxesBelowLevel returns the active boxes that keep the circle below a level, since they have
-// not said that they read it.
+// BoxesBelowLevel returns the active boxes that keep the circle below the given format level
+// because they have not reported that they support it.
 func (v View) BoxesBelowLevel(level uint64) []roster.Box {
 	r := v.Roster()
 	if r == nil || level <= v.Level() {
@@ -21,8 +21,9 @@ func (v View) BoxesBelowLevel(level uint64) []roster.Box {
 	return slices.DeleteFunc(r.Members(), func(b roster.Box) bool { return v.BoxSettings(b.ID).SupportedLevel >= level })
 }
 
-// RequiredLevel returns the level that a box must read to decode the command, by its kind and by
-// its fields. It must not reach the log of a circle that has a lower one.
+// RequiredLevel returns the format level that a box must support to decode the command, based on
+// the command's kind and fields. The command must not reach the log of a circle that has a lower
+// level.
 func (c *Command) RequiredLevel() uint64 {
 	act, _ := c.payload()
 	switch a := act.(type) {
@@ -84,8 +85,9 @@ func (b *BoxSettings) requiredLevel() uint64 {
 	return level2If(len(b.EvictionNotices) > 0 || len(b.AccountQuotas) > 0 || len(b.HiddenSites) > 0 || b.QuotaConfirmed)
 }
 
-// admitSupportedLevel lets no box in that cannot read the circle, and notes what it reads in the
-// place of whatever it said before it left.
+// admitSupportedLevel rejects a box that does not support the circle's format level. Otherwise it
+// records the level that the box supports, replacing whatever the box reported before it left. It
+// does nothing at level 1.
 func (t *txn) admitSupportedLevel(box ident.BoxID, supportedLevel uint64) ResultCode {
 	switch {
 	case t.Level() < 2:
@@ -99,19 +101,22 @@ func (t *txn) admitSupportedLevel(box ident.BoxID, supportedLevel uint64) Result
 	return Done
 }
 
-// CanRaiseLevel reports whether all active boxes read more than the circle has agreed to, as when
-// the last old one has left. Any SetBoxSettings raises the level then.
+// CanRaiseLevel reports whether all active boxes support a higher level than the circle has agreed
+// on, as happens when the last box with old software has left. Any SetBoxSettings command then
+// raises the level.
 func (v View) CanRaiseLevel() bool {
 	return v.Roster() != nil && len(v.BoxesBelowLevel(v.Level()+1)) == 0
 }
 
-// LevelResetCommands returns, for each box that was admitted again at level 1, the command that makes
-// the circle forget what it read before it left: it may have come back with an older
-// program. The box then says it anew. Such a command has its ID from the admission, and
-// is not returned while the circle remembers that ID. Time is the caller's to set.
+// LevelResetCommands returns a command for each box that was readmitted at level 1. The command
+// makes the circle forget the level that the box supported before it left, because the box may have
+// returned with older software. The box then reports its level again.
+//
+// The ID of each command is derived from the admission, and the command is not returned while the
+// circle remembers that ID. The caller must set Time.
 func (v View) LevelResetCommands() (list []Command) {
 	if v.Level() > 1 {
-		return nil // admitSupportedLevel sees to it
+		return nil // admitSupportedLevel handles this at higher levels
 	}
 	r := v.Roster()
 	for _, c := range v.RosterChanges(0, r.Len()) {

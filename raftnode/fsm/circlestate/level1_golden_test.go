@@ -11,8 +11,9 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// Rule: at level 1 every command, outcome and state is byte for byte that of 68d5f35. The
-// sums are what this file prints in a checkout of that commit; take them from nowhere else.
+// At level 1, every command, outcome and state must match commit 68d5f35 byte for byte. The
+// expected checksums are what this file prints in a checkout of that commit. Do not take them from
+// anywhere else.
 func TestLevel1_MatchesReleasedCommands(t *testing.T) {
 	for seed, want := range []string{"21fd146e1f07673ca9bc9d03", "2a740b383face26ade5a13fc", "5d916b18e602779b71a552c2", "40df563c7e072d6ebad07474"} {
 		c, m := newCircleWithMembers(t, 4)
@@ -31,14 +32,15 @@ func TestLevel1_MatchesReleasedCommands(t *testing.T) {
 		for _, by := range m[1:] {
 			do(by, Command{SetBoxSettings: &SetBoxSettings{BoxSettings{SupportedLevel: 2}}})
 		}
-		do(m[1], c.takeoverCommand(m[1], 1000, m[0])) // the last old box: Apply raises nothing
+		do(m[1], c.takeoverCommand(m[1], 1000, m[0])) // removes the last old box; Apply must not raise the level
 		if got := fmt.Sprintf("%x", sum.Sum(nil)[:12]); got != want {
 			t.Errorf("story %d: got %s, want %s", seed, got, want)
 		}
 	}
 }
 
-// randomLevel1Command draws a command; many are refused. The first two members never leave.
+// randomLevel1Command returns a random command of level 1. Many of the commands are rejected. The
+// first two members never leave the circle.
 func (c *testCircle) randomLevel1Command(rng *rand.Rand, by testMember, m []testMember) Command {
 	v, n := c.view(), rng.IntN(15)+1
 	who, box := newTestMember(c.t, byte(n)), m[2+rng.IntN(2)]

@@ -16,7 +16,8 @@ func (c *testCircle) setSupportedLevel(level uint64, boxes ...testMember) {
 	}
 }
 
-// level2Commands has a command of each new kind, and one for each place of a new field.
+// level2Commands returns one command of each kind that level 2 introduced, and one for each place
+// in which a level 2 field can occur.
 func level2Commands(m testMember) []Command {
 	history, person := &BranchHistory{IfLastChange: 1, Changes: ChangeHistory{2}}, m.newAccount()
 	list := []Command{
@@ -72,7 +73,8 @@ func TestReviewCredential_NeedsLevelThree(t *testing.T) {
 	}
 }
 
-// Rule: whoever adds a field to a command, however deep, says which level it needs.
+// This test counts the fields of Command at any depth, so that whoever adds a field must also
+// declare which level it requires.
 func TestCommand_EveryFieldHasLevel(t *testing.T) {
 	seen, got := map[reflect.Type]bool{}, 0
 	var count func(reflect.Type)
@@ -138,7 +140,7 @@ func TestBranchCommands_RespectTargetLevel(t *testing.T) {
 		if level == 1 {
 			want = BoxSettings{SupportedLevel: 1, RefusedAccounts: want.RefusedAccounts}
 		} else {
-			want.EvictionNotices = c.view().BoxSettings(m[0].boxID()).EvictionNotices // notices begin again
+			want.EvictionNotices = c.view().BoxSettings(m[0].boxID()).EvictionNotices // eviction notices restart
 		}
 		if d := cmp.Diff(want, c.view().BoxSettings(m[0].boxID())); d != "" {
 			t.Error(d)

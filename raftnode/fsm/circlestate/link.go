@@ -6,61 +6,65 @@ import (
 	"redhen/provision/ident"
 )
 
-// MaxLinksPerSpace is how many links one space may have.
+// MaxLinksPerSpace is the maximum number of share links of one space.
 const MaxLinksPerSpace = 1024
 
-// ShareLink lets whoever knows the key behind Hash into a space, or to one thing in it.
+// ShareLink gives anyone who knows the key behind Hash access to a space, or to one file or folder
+// in it.
 type ShareLink struct {
 	Hash  [32]byte      `cbor:"1,keyasint"`
 	Space ident.ShardID `cbor:"2,keyasint"`
-	// Node is the catalog's NodeID of a file or folder. Zero means the whole space, which
-	// must then be nobody's own.
+	// Node is the catalog node ID of a file or folder. Zero means the whole space, which then must
+	// not be a personal space.
 	Node [16]byte `cbor:"3,keyasint,omitzero"`
-	// AllowView: visitors see what is there. Send: they may add. At least one is set.
+	// AllowView lets visitors see the contents, and AllowUpload lets them add files. At least one
+	// of the two is set.
 	AllowView   bool `cbor:"4,keyasint,omitempty"`
 	AllowUpload bool `cbor:"5,keyasint,omitempty"`
-	// KeepGeotags: photos keep where they were taken.
+	// KeepGeotags means that photos are served with the location at which they were taken.
 	KeepGeotags bool `cbor:"6,keyasint,omitempty"`
-	// ExpiresAt is its end in Unix milliseconds; zero means none.
+	// ExpiresAt is the expiry time in Unix milliseconds. Zero means that the link does not expire.
 	ExpiresAt int64 `cbor:"7,keyasint,omitempty"`
-	// Password is a record of appliance/account, empty for none.
+	// Password is a password record of appliance/account, or empty if the link has no password.
 	Password []byte `cbor:"8,keyasint,omitempty"`
-	// CreatedBy made it, and cared for the space then.
+	// CreatedBy is the user who created the link, and who managed the space at that time.
 	CreatedBy ident.AccountID `cbor:"9,keyasint"`
 	// Created and Version are set by Apply.
 	Created int64  `cbor:"10,keyasint,omitempty"`
 	Version uint64 `cbor:"11,keyasint,omitempty"`
-	// Salt is drawn by chance, and no visitor learns it. With a sealed secret of the circle it gives the key again.
+	// Salt is random and is never revealed to visitors. The link's key can be derived again from
+	// the salt and a sealed secret of the circle.
 	Salt [16]byte `cbor:"12,keyasint,omitzero"`
 }
 
-// PutLink makes a link (If zero) or changes the one whose Version is If. Space, Node and
-// By never change.
+// PutLink creates a share link if IfVersion is zero. Otherwise it updates the link whose Version
+// equals IfVersion. Space, Node and CreatedBy cannot be changed.
 type PutLink struct {
 	Link          ShareLink      `cbor:"1,keyasint"`
 	IfVersion     uint64         `cbor:"2,keyasint,omitempty"`
 	BranchHistory *BranchHistory `cbor:"3,keyasint,omitempty"`
 }
 
-// DropLink ends a link: its key never opens that space again. That holds also for a link
-// that the circle does not know, since a branch may still bring it.
+// DropLink deletes a share link, so that its key never gives access to the space again. It also
+// applies to a link that the circle does not know, because a branch merge might still add that
+// link.
 type DropLink struct {
 	Space ident.ShardID `cbor:"1,keyasint"`
 	Hash  [32]byte      `cbor:"2,keyasint"`
 }
 
-// IsExpired reports whether the link's end has come at a time, in Unix milliseconds.
+// IsExpired reports whether the link has expired at the given time, in Unix milliseconds.
 func (l ShareLink) IsExpired(at int64) bool { return l.ExpiresAt != 0 && l.ExpiresAt <= at }
 
-// ShareLink returns a link by the hash of its key, whether it opens or not.
+// ShareLink returns the share link with the given key hash, whether or not the link is usable.
 func (v View) ShareLink(hash [32]byte) (l ShareLink, ok bool) {
 	var space ident.ShardID
 	ok = v.get(linkHashKey(hash), &space) && v.get(linkKey(space, hash), &l)
 	return l, ok
 }
 
-// UsableShareLink returns a link that opens at a time: neither it nor its space has ended. The
-// caller asks for its password.
+// UsableShareLink returns a share link if it is usable at the given time: the link has not expired
+// and its space is not deleted. The caller must check the link's password.
 func (v View) UsableShareLink(hash [32]byte, at int64) (ShareLink, bool) {
 	l, _ := v.ShareLink(hash)
 	if s, ok := v.Space(l.Space); !ok || s.DeletedAt != 0 || l.IsExpired(at) {
@@ -69,7 +73,7 @@ func (v View) UsableShareLink(hash [32]byte, at int64) (ShareLink, bool) {
 	return l, true
 }
 
-// ShareLinks returns the links into a space, also those that are over, ordered by hash.
+// ShareLinks returns the share links of a space, including expired ones, ordered by hash.
 func (v View) ShareLinks(space ident.ShardID) (list []ShareLink) {
 	for key, b := range v.r.Scan(numberKey(tableLinks, uint64(space)), nil) {
 		var l ShareLink
@@ -123,7 +127,8 @@ func (p *PutLink) apply(t *txn) ResultCode {
 	return t.recordChange(linkHistoryKey(l.Space, l.Hash), p.BranchHistory)
 }
 
-// checkNewLink says whether a new link can be made.
+// checkNewLink returns Done if the share link can be created, and otherwise the reason why it
+// cannot.
 func (v View) checkNewLink(l ShareLink) ResultCode {
 	s, ok := v.Space(l.Space)
 	switch {
@@ -149,7 +154,8 @@ func (d *DropLink) apply(t *txn) ResultCode {
 	return t.recordChange(linkHistoryKey(d.Space, d.Hash), nil)
 }
 
-// dropLink leaves the trail, by which the link is known to be dropped.
+// dropLink deletes a share link but keeps its change history, which shows that the link was
+// deleted.
 func (t *txn) dropLink(space ident.ShardID, hash [32]byte) {
 	t.delete(linkKey(space, hash))
 	t.delete(linkHashKey(hash))

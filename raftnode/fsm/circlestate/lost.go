@@ -8,30 +8,37 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// LostSpace is what the circle knows of a space of which no box has a copy. A box that comes back with one begins an era.
+// LostSpace records that no box has a copy of a space. A box that returns with a copy begins a new
+// era of the space.
 type LostSpace struct {
 	Since int64 `cbor:"1,keyasint,omitempty"`
-	// RefusingBoxes are the boxes that refused it when the last notice was over: they alone throw away what they have. None: its boxes are gone.
+	// RefusingBoxes lists the boxes that refused the space when the last notice period ended. Only
+	// those boxes discard what they have of it. An empty list means that the space's boxes are
+	// gone.
 	RefusingBoxes []ident.BoxID `cbor:"2,keyasint,omitempty"`
 }
 
-// IsSpaceLost reports whether no box of the circle is meant to hold a space. Placement.Lost follows once the others were asked.
+// IsSpaceLost reports whether a space has no replica placed on an active box. [Placement.Lost] is
+// set later, once the other boxes have been asked.
 func (v View) IsSpaceLost(id ident.ShardID) bool {
 	p, ok := v.Placement(id)
 	return ok && id != ident.CircleShard && len(v.activeReplicas(p)) == 0
 }
 
-// MarkSpaceLost takes all replicas from the space whose placement's Version is If. Either the proposer has asked, and no box
-// has anything of it; or it is Refused, and every notice is over.
+// MarkSpaceLost removes all replicas from the space whose placement has Version IfVersion. Either
+// the proposer has asked all boxes and none has any data of the space, or Evicted is set and all
+// notice periods have ended.
 type MarkSpaceLost struct {
 	Space     ident.ShardID `cbor:"1,keyasint"`
 	IfVersion uint64        `cbor:"2,keyasint"`
 	Evicted   bool          `cbor:"3,keyasint,omitempty"`
-	// FullBoxes are the boxes that are willing and cannot take it. Any other willing one saves a Refused space.
+	// FullBoxes lists the boxes that are willing to hold the space but cannot take it. If any other
+	// box is willing, an eviction is rejected.
 	FullBoxes []ident.BoxID `cbor:"4,keyasint,omitempty"`
 }
 
-// ResetLostSpace has a lost space go on empty, in a new era, at one box. It keeps its name, members and links.
+// ResetLostSpace restarts a lost space as an empty space, in a new era on one box. The space keeps
+// its name, members and share links.
 type ResetLostSpace struct {
 	Space     ident.ShardID   `cbor:"1,keyasint"`
 	IfVersion uint64          `cbor:"2,keyasint"` // Placement.Version
@@ -70,7 +77,7 @@ func (l *MarkSpaceLost) apply(t *txn) ResultCode {
 	return Done
 }
 
-// boxesRefusing returns the boxes of the circle that refuse an account.
+// boxesRefusing returns the active boxes that refuse to store an account's spaces.
 func (t *txn) boxesRefusing(who ident.AccountID) (boxes []ident.BoxID) {
 	for _, b := range t.roster.Members() {
 		if slices.Contains(t.BoxSettings(b.ID).RefusedAccounts, who) {
@@ -80,7 +87,8 @@ func (t *txn) boxesRefusing(who ident.AccountID) (boxes []ident.BoxID) {
 	return boxes
 }
 
-// canEvict holds the proposer's plan against what keepers have said since.
+// canEvict checks the proposer's plan against the settings that keepers may have changed since the
+// plan was made.
 func (l *MarkSpaceLost) canEvict(t *txn, s Space, last []placement.Replica) bool {
 	for _, b := range t.roster.Members() {
 		// mutant: a tick comes too late
@@ -111,7 +119,7 @@ func (b *ResetLostSpace) apply(t *txn) ResultCode {
 	case p.Version != b.IfVersion, p.Lost == nil:
 		return VersionConflict
 	case b.Replica < p.NextReplicaID:
-		return Invalid // Invariant: a replica ID never names another replica.
+		return Invalid // Invariant: a replica ID is never reused.
 	case !t.isActiveBox(b.Box):
 		return InactiveBox
 	}
@@ -121,7 +129,8 @@ func (b *ResetLostSpace) apply(t *txn) ResultCode {
 	return Done
 }
 
-// logSpaceEvent tells the diary what became of a space. It names the owner, and no album: everybody reads it.
+// logSpaceEvent logs an event about what happened to a space. The event names the owner but never
+// an album, because all users can read the event log.
 func (t *txn) logSpaceEvent(s Space, eventSuffix string) {
 	owner, _ := t.Account(s.Owner)
 	kind, attrs := "album-", map[string]string{"name": owner.Name}

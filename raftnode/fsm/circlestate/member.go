@@ -8,28 +8,28 @@ import (
 	"redhen/provision/ident"
 )
 
-// MaxMembers is how many people a space may have beside its owner.
+// MaxMembers is the maximum number of members of a space, not counting its owner.
 const MaxMembers = 256
 
-// Permission is what a person may do in a space. Each includes those before it.
+// Permission is a user's level of access to a space. Each level includes the lower ones.
 type Permission uint8
 
-// The rights. Their numbers are stored.
+// The permission levels. Their numeric values are stored.
 const (
 	PermissionNone   Permission = iota
-	PermissionView              // look, give hearts, comment
-	PermissionAdd               // add, and remove one's own
-	PermissionManage            // remove all, add people, make links; of a site: its makers
+	PermissionView              // view, like and comment
+	PermissionAdd               // add items and remove one's own
+	PermissionManage            // remove anything, add members, create links; edit a site
 )
 
-// Member is a person with a right in a space that another owns.
+// Member is a user who has a permission in a space that another user owns.
 type Member struct {
 	Account    ident.AccountID `cbor:"1,keyasint"`
 	Permission Permission      `cbor:"2,keyasint"`
 }
 
-// SetMember says what one person may do in an album or a site; Nothing takes them out.
-// Who no longer cares for it loses the links that they made there.
+// SetMember sets a user's permission in an album or a site. PermissionNone removes the user from
+// it. A user who loses PermissionManage also loses the share links that they created in the space.
 type SetMember struct {
 	Space         ident.ShardID   `cbor:"1,keyasint"`
 	Account       ident.AccountID `cbor:"2,keyasint"`
@@ -37,18 +37,19 @@ type SetMember struct {
 	BranchHistory *BranchHistory  `cbor:"4,keyasint,omitempty"`
 }
 
-// SetOwner gives an album or a site to another person. Who had it goes on caring for it.
+// SetOwner transfers an album or a site to another user. The previous owner keeps PermissionManage.
 type SetOwner struct {
 	Space         ident.ShardID   `cbor:"1,keyasint"`
 	Owner         ident.AccountID `cbor:"2,keyasint"`
 	BranchHistory *BranchHistory  `cbor:"3,keyasint,omitempty"`
 }
 
-// AlbumName returns the name for an album. It is as much by chance as the ID, so that no
-// album takes a name that a person or a site could want; people see its Title.
+// AlbumName returns the Name for an album. The name is as random as the ID, so that an album never
+// takes a name that a user or a site might want. Users see the album's Title instead.
 func AlbumName(id ident.ShardID) string { return fmt.Sprintf("album.%016x", uint64(id)) }
 
-// PermissionOf returns what a person may do in the space; the caller minds Ended.
+// PermissionOf returns a user's permission in the space. The caller must check DeletedAt
+// separately.
 func (s Space) PermissionOf(account ident.AccountID) Permission {
 	if account != "" && account == s.Owner {
 		return PermissionManage
@@ -74,24 +75,25 @@ func (s *Space) setMember(account ident.AccountID, perm Permission) {
 	}
 }
 
-// IsPersonalSpace reports whether a space holds the own files of an account, also of a removed one.
-// It has no members, is no site and never gets another owner.
+// IsPersonalSpace reports whether a space holds the personal files of an account, which may be a
+// removed account. A personal space has no members, is not a site and never changes its owner.
 func (v View) IsPersonalSpace(s Space) bool {
 	a, ok := v.Account(s.Owner)
 	return ok && a.Space == s.ID
 }
 
-// IsAlbum reports whether a space is an album or a shared folder: nobody's own, and no site.
+// IsAlbum reports whether a space is an album or a shared folder, which means that it is neither a
+// personal space nor a site.
 func (v View) IsAlbum(s Space) bool { return s.Site == nil && !v.IsPersonalSpace(s) }
 
-// SpacesOf returns the spaces in which a person has a right, their own and ended ones too,
-// ordered by shard.
+// SpacesOf returns the spaces in which a user has any permission, ordered by shard ID. It includes
+// the user's personal space and soft-deleted spaces.
 func (v View) SpacesOf(account ident.AccountID) []Space {
 	return slices.DeleteFunc(v.Spaces(), func(s Space) bool { return s.PermissionOf(account) == PermissionNone })
 }
 
-// OrphanedSpaces returns the albums and sites whose owner was removed and had no heir. They stay
-// until the keepers give them an owner or an end.
+// OrphanedSpaces returns the albums and sites whose owner was removed and that had no heir. They
+// stay until the keepers assign an owner or delete them.
 func (v View) OrphanedSpaces() []Space {
 	return slices.DeleteFunc(v.Spaces(), func(s Space) bool { return v.isActiveAccount(s.Owner) || v.IsPersonalSpace(s) || s.DeletedAt != 0 })
 }
@@ -170,8 +172,9 @@ func (t *txn) transferOwnership(s Space, owner ident.AccountID, b *BranchHistory
 	return t.recordChange(historyKey(s.ID, settingOwner, ""), b)
 }
 
-// removeFromAllSpaces takes a person who is removed out of all spaces. What they shared stays with
-// whom they shared it; links to their own files end, since nobody else could end them.
+// removeFromAllSpaces removes a user whose account is being removed from all spaces. What the user
+// shared stays available to those it was shared with. Share links to the user's personal files are
+// deleted, because no other user could delete them.
 func (t *txn) removeFromAllSpaces(a Account) {
 	t.dropLinksBy(a.Space, a.ID)
 	for _, s := range t.SpacesOf(a.ID) {
@@ -184,8 +187,9 @@ func (t *txn) removeFromAllSpaces(a Account) {
 	}
 }
 
-// Heir is the first who cares for a space, else the first member of an album. Nobody
-// becomes a maker of a site unasked.
+// Heir returns the user who inherits the space when its owner is removed: the first member with
+// PermissionManage or else, for an album, the first member. A member never becomes an editor of a
+// site automatically.
 func (s Space) Heir() (ident.AccountID, bool) {
 	i := slices.IndexFunc(s.Members, func(m Member) bool { return m.Permission == PermissionManage })
 	if i < 0 && (s.Site != nil || len(s.Members) == 0) {

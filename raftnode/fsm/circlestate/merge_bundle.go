@@ -13,19 +13,19 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// MaxMergeBundleSize is the size in bytes of the largest Dowry.
+// MaxMergeBundleSize is the maximum size of an encoded MergeBundle, in bytes.
 const MaxMergeBundleSize = 2 << 20
 
-// logoutsPrefix is the name below which boxes list the sessions that were ended.
+// logoutsPrefix is the prefix of the values in which boxes list the sessions that were logged out.
 const logoutsPrefix = "logout"
 
-// MergeBundle is the records that a circle brings into another one. Passkeys, invites, petitions, the diary and
-// all that is sealed stay behind.
+// MergeBundle holds the records that a circle brings along when it merges into another circle. It
+// does not include passkeys, invites, petitions, the event log or encrypted sealed values.
 type MergeBundle struct {
 	Circle ident.CircleID `cbor:"1,keyasint"`
 	Name   string         `cbor:"2,keyasint"`
 	Level  uint64         `cbor:"3,keyasint"`
-	// NextReplicaID is above all numbers that replicas of its own shard have had.
+	// NextReplicaID is higher than every replica ID that the joining circle's own shard has used.
 	NextReplicaID   ident.ReplicaID                      `cbor:"4,keyasint"`
 	Boxes           []MergeBundleBox                     `cbor:"5,keyasint"`
 	Accounts        []Account                            `cbor:"6,keyasint"`
@@ -36,20 +36,22 @@ type MergeBundle struct {
 	Logouts         map[ident.BoxID][]byte               `cbor:"11,keyasint,omitempty"`
 }
 
-// MergeBundleBox is an active box with its admission, a roster.KindMergeAdmit.
+// MergeBundleBox is an active box of the joining circle, with the roster change of kind
+// [roster.KindMergeAdmit] that admits it.
 type MergeBundleBox struct {
 	Change   roster.Change `cbor:"1,keyasint"`
 	Settings BoxSettings   `cbor:"2,keyasint"`
 }
 
-// MergeBundleSpace is a space with where it is.
+// MergeBundleSpace is a space of the joining circle, with its placement and share links.
 type MergeBundleSpace struct {
 	Space     Space       `cbor:"1,keyasint"`
 	Placement Placement   `cbor:"2,keyasint"`
 	Links     []ShareLink `cbor:"3,keyasint,omitempty"`
 }
 
-// MergeBundle returns the records of this circle. The admissions that no keeper has signed yet name no circle.
+// MergeBundle returns the records of this circle as a merge bundle. Admissions that no keeper has
+// signed yet do not name a circle.
 func (v View) MergeBundle() MergeBundle {
 	r := v.Roster()
 	e, _ := v.PendingMerge()
@@ -69,7 +71,7 @@ func (v View) MergeBundle() MergeBundle {
 		}
 	}
 	for _, a := range v.Accounts() {
-		a.Passkeys = nil // they answer only to the public name that is given up
+		a.Passkeys = nil // passkeys are bound to the public name, which is given up
 		d.Accounts = append(d.Accounts, a)
 		if k, ok := v.PendingKeeperKey(a.ID); ok {
 			d.PendingKeys[a.ID] = k
@@ -82,7 +84,8 @@ func (v View) MergeBundle() MergeBundle {
 	return d
 }
 
-// Redacted returns what Foresee needs, and nothing that opens anything: for a circle to which nobody has said yes yet.
+// Redacted returns a copy that has only what [View.PreviewMerge] needs, and no credentials. It is
+// safe to send to a circle before anybody has agreed to the merge.
 func (d MergeBundle) Redacted() MergeBundle {
 	s := MergeBundle{Circle: d.Circle, Name: d.Name, Level: d.Level, NextReplicaID: d.NextReplicaID}
 	for _, b := range d.Boxes {
@@ -97,7 +100,7 @@ func (d MergeBundle) Redacted() MergeBundle {
 	return s
 }
 
-// DecodeMergeBundle reads one and checks all its limits.
+// DecodeMergeBundle decodes a merge bundle and validates it against all limits.
 func DecodeMergeBundle(b []byte) (d MergeBundle, err error) {
 	if len(b) > MaxMergeBundleSize {
 		return d, fmt.Errorf("directory: dowry of %d bytes: %w", len(b), wire.ErrTooLarge)
@@ -111,7 +114,8 @@ func DecodeMergeBundle(b []byte) (d MergeBundle, err error) {
 	return d, nil
 }
 
-// maxBundleReplicaID leaves room above the numbers of replicas that a dowry names.
+// maxBundleReplicaID limits the replica IDs in a merge bundle, so that there is room for further
+// IDs above them.
 const maxBundleReplicaID = 1 << 60
 
 func (d *MergeBundle) check() error {
@@ -159,17 +163,21 @@ func checkCircleID(id ident.CircleID) error {
 	return errors.Join(checkHexID(string(id[:16])), checkHexID(string(id[16:])))
 }
 
-// mergeBundlePrefix is the name below which a dowry waits for its Marry, in parts.
+// mergeBundlePrefix returns the prefix of the sealed values that hold the parts of a merge bundle
+// until its MergeCircle command is applied.
 func mergeBundlePrefix(from ident.CircleID) string { return "dowry/" + string(from) }
 
 func mergeBundlePartName(from ident.CircleID, n int) string {
 	return mergeBundlePrefix(from) + "/" + strconv.Itoa(n)
 }
 
-// Commands returns the commands by which the inviter has its circle take the dowry, whose admissions it signs: the parts,
-// then the Marry, which has so many people at most in the circle. After a refusal, drop removes the parts.
+// Commands returns the commands with which the inviting box makes its circle accept the bundle. It
+// signs the bundle's admissions with the inviter's key. The caller proposes the parts first and
+// then merge, which allows at most maxUsers users in the resulting circle. If merge is rejected,
+// drop deletes the parts.
 //
-// The ID of the Marry follows from the invite. So its first outcome is that of every try, and a refusal is for good.
+// The ID of merge is derived from the invite. Every retry therefore gets the outcome of the first
+// attempt, and a rejection is final.
 func (d MergeBundle) Commands(inviter ident.Key, invite string, maxUsers int) (parts []Command, merge, drop Command) {
 	d.Boxes = slices.Clone(d.Boxes)
 	for i, b := range d.Boxes {

@@ -9,37 +9,41 @@ import (
 	"redhen/provision/roster"
 )
 
-// CredentialOriginLevel is the format level from which the circle records where credentials were made.
+// CredentialOriginLevel is the format level from which the circle records where credentials were
+// created.
 const CredentialOriginLevel = 3
 
-// CredentialKind is a kind of thing that gives access to the circle. The numbers are stored.
+// CredentialKind is a kind of credential that gives access to the circle. The numeric values are
+// stored.
 type CredentialKind uint8
 
-// The kinds of credential, with what CredentialOrigin.ID holds for each.
+// The kinds of credential. The comments say what CredentialRef.ID holds for each.
 const (
-	CredAccount     CredentialKind = 1 // the account was created there; or "invited", if its invite was
-	CredPassword    CredentialKind = 2 // the account's password was set there
+	CredAccount     CredentialKind = 1 // empty if the account was created at the box, "invited" if its invite was
+	CredPassword    CredentialKind = 2 // empty; the account's password was set at the box
 	CredAppPassword CredentialKind = 3 // AppPassword.ID
 	CredPasskey     CredentialKind = 4 // Passkey.ID
 	CredInvite      CredentialKind = 5 // Invite.Hash; the account is empty
-	CredLink        CredentialKind = 6 // ShareLink.Hash: the stolen box knew its key
-	CredBox         CredentialKind = 7 // the ID of a box that the stolen one invited
+	CredLink        CredentialKind = 6 // ShareLink.Hash; the stolen box knew the link's key
+	CredBox         CredentialKind = 7 // the ID of a box that the stolen box invited
 )
 
-// CredentialOrigin records at which box a credential was made, so that it can be revoked or reviewed if that
-// box is stolen. Credentials from before CredentialOriginLevel, or from another circle, have none.
+// CredentialOrigin records the box at which a credential was created, so that the credential can be
+// revoked or reviewed if that box is stolen. Credentials that predate CredentialOriginLevel or come
+// from another circle have no origin.
 type CredentialOrigin struct {
 	Ref  CredentialRef `cbor:"1,keyasint"`
 	Box  ident.BoxID   `cbor:"2,keyasint"`
 	Time int64         `cbor:"3,keyasint,omitempty"` // Unix milliseconds
-	// RosterLen is the length of the roster at that time.
+	// RosterLen is the length of the roster when the credential was created.
 	RosterLen uint64 `cbor:"4,keyasint,omitempty"`
-	// Revoked is set for an app password that the theft has ended. Name is the name that it had.
+	// Revoked is set for an app password that was revoked because of the theft. Name is the name
+	// that the app password had.
 	Revoked bool   `cbor:"5,keyasint,omitempty"`
 	Name    string `cbor:"6,keyasint,omitempty"`
 }
 
-// CredentialRef names one credential.
+// CredentialRef identifies one credential.
 type CredentialRef struct {
 	Kind    CredentialKind  `cbor:"1,keyasint"`
 	Account ident.AccountID `cbor:"2,keyasint,omitempty"`
@@ -50,21 +54,23 @@ func (r CredentialRef) key() []byte {
 	return slices.Concat([]byte{tableCredentialOrigins, byte(r.Kind)}, []byte(r.Account), r.ID)
 }
 
-// CredentialOrigin returns where a credential was made, and false if that is not recorded.
+// CredentialOrigin returns where a credential was created. It returns false if that was not
+// recorded.
 func (v View) CredentialOrigin(ref CredentialRef) (o CredentialOrigin, ok bool) {
 	ok = v.get(ref.key(), &o)
 	return o, ok
 }
 
-// IsDigestHashExposed reports whether a stolen box may hold the Digest hash of an app password. Unlike
-// the hash for Basic authentication, that hash is enough to log in.
+// IsDigestHashExposed reports whether a stolen box may hold the HTTP Digest hash of an app
+// password. Unlike the hash for Basic authentication, that hash is enough to log in.
 func (v View) IsDigestHashExposed(account ident.AccountID, appPasswordID string) bool {
 	o, _ := v.CredentialOrigin(CredentialRef{CredAppPassword, account, []byte(appPasswordID)})
 	return slices.ContainsFunc(v.Roster().Boxes(), func(b roster.Box) bool { return b.Status == roster.StatusStolen && b.Rev > o.RosterLen })
 }
 
-// ExposedCredentials returns the credentials that were made at a stolen box, or known to it: app passwords
-// that were revoked, and all others that still exist and that no keeper has reviewed.
+// ExposedCredentials returns the credentials that were created at a stolen box or were known to it.
+// These are the app passwords that were revoked, and all other such credentials that still exist
+// and that no keeper has reviewed.
 func (v View) ExposedCredentials() (list []CredentialOrigin) {
 	r := v.Roster()
 	if r.LastLockoutRev() == 0 {
@@ -88,7 +94,7 @@ func (v View) credentialExists(ref CredentialRef) bool {
 	return v.isActiveAccount(ref.Account)
 }
 
-// recordOrigin notes that the proposing box makes a credential now.
+// recordOrigin records that the proposing box is creating a credential.
 func (t *txn) recordOrigin(ref CredentialRef) { t.recordOriginAt(ref, t.cmd.Proposer) }
 
 func (t *txn) recordOriginAt(ref CredentialRef, box ident.BoxID) {
@@ -103,8 +109,9 @@ func (t *txn) deleteOrigin(ref CredentialRef) {
 	}
 }
 
-// trackOrigins records what an account gains, and forgets what it loses. Accounts that come with
-// a circle merge were not made at the proposing box.
+// trackOrigins records the origins of the credentials that an account gains, and deletes the
+// origins of those that it loses. It skips accounts that arrive with a circle merge, because they
+// were not created at the proposing box.
 func (t *txn) trackOrigins(a Account) {
 	if t.Level() < CredentialOriginLevel || t.cmd.MergeCircle != nil || t.cmd.Proposer == "" {
 		return
@@ -113,7 +120,7 @@ func (t *txn) trackOrigins(a Account) {
 	switch {
 	case a.Removed:
 		for key, o := range scanTable[CredentialOrigin](t.View, tableCredentialOrigins) {
-			if o.Ref.Account == a.ID && o.Ref.Kind != CredLink { // links in shared spaces outlive their maker
+			if o.Ref.Account == a.ID && o.Ref.Kind != CredLink { // links in shared spaces outlive their creator
 				t.delete(append([]byte{tableCredentialOrigins}, key...))
 			}
 		}
@@ -137,7 +144,7 @@ func (t *txn) trackOrigins(a Account) {
 
 func (r CredentialRef) equal(o CredentialRef) bool { return bytes.Equal(r.key(), o.key()) }
 
-// credentialRefs lists the app passwords and passkeys.
+// credentialRefs returns references to the account's app passwords and passkeys.
 func (a Account) credentialRefs() (list []CredentialRef) {
 	for _, d := range a.AppPasswords {
 		list = append(list, CredentialRef{CredAppPassword, a.ID, []byte(d.ID)})

@@ -6,30 +6,30 @@ import (
 	"redhen/provision/ident"
 )
 
-// MaxPasskeys is how many passkeys an account may have.
+// MaxPasskeys is the maximum number of passkeys of one account.
 const MaxPasskeys = 16
 
-// Passkey is the public half of a key that a phone or computer of the account keeps
-// (WebAuthn): it logs in at the circle's public name without a password.
+// Passkey is the public part of a WebAuthn credential that is stored on a user's phone or computer.
+// It lets the user log in at the circle's public name without a password.
 type Passkey struct {
 	// ID is the credential ID, 16 to 255 bytes.
 	ID []byte `cbor:"1,keyasint"`
-	// Name is what the person calls it, at most 255 bytes.
+	// Name is the label that the user chose, at most 255 bytes.
 	Name string `cbor:"2,keyasint,omitempty"`
-	// PublicKey is in COSE form, at most 1,024 bytes.
+	// PublicKey is in COSE format, at most 1,024 bytes.
 	PublicKey []byte `cbor:"3,keyasint"`
-	// Flags are the authenticator's at registration; see appliance/account.
+	// Flags holds the authenticator's flags at registration; see appliance/account.
 	Flags   uint8 `cbor:"4,keyasint,omitempty"`
 	Created int64 `cbor:"5,keyasint,omitempty"`
 }
 
-// AddPasskey gives an account one more passkey.
+// AddPasskey adds a passkey to an account.
 type AddPasskey struct {
 	Account ident.AccountID `cbor:"1,keyasint"`
 	Passkey Passkey         `cbor:"2,keyasint"`
 }
 
-// RemovePasskey takes a passkey away.
+// RemovePasskey removes a passkey from an account.
 type RemovePasskey struct {
 	Account ident.AccountID `cbor:"1,keyasint"`
 	ID      []byte          `cbor:"2,keyasint"`
@@ -87,7 +87,7 @@ func (r *RemovePasskey) apply(t *txn) ResultCode {
 	return Done
 }
 
-// passkeyIndex returns the place of a passkey in the list, -1 when it is not there.
+// passkeyIndex returns the index of a passkey in the account's list, or -1 if it is not there.
 func (a *Account) passkeyIndex(id []byte) int {
 	for i := range a.Passkeys {
 		if string(a.Passkeys[i].ID) == string(id) {

@@ -9,47 +9,50 @@ import (
 	"redhen/provision/roster"
 )
 
-// FrozenForMerge: the circle is joining another one, and its records take no change meanwhile.
+// FrozenForMerge means that the circle is merging into another circle, and its state accepts no
+// changes in the meantime.
 const FrozenForMerge ResultCode = "moving"
 
 const maxTicketSize = 2 << 10 // bytes
 
-// PendingMerge says that this circle is about to join another one, or was. There is one at most.
+// PendingMerge records that this circle is about to merge into another circle, or that such a merge
+// was cancelled. A circle has at most one.
 type PendingMerge struct {
-	// Ticket is the invite, as text. It tells one engagement from the next.
+	// Ticket is the invitation as text. It distinguishes one pending merge from the next.
 	Ticket  string          `cbor:"1,keyasint"`
 	Preview MergePreview    `cbor:"2,keyasint"`
-	Account ident.AccountID `cbor:"3,keyasint"` // began it
+	Account ident.AccountID `cbor:"3,keyasint"` // the user who started the merge, or who cancelled it
 
-	// The rest is set by Apply. Times are in Unix milliseconds.
+	// The remaining fields are set by Apply. Times are in Unix milliseconds.
 
-	// ContactBox is the box that talks with the inviter.
+	// ContactBox is the box that communicates with the inviter.
 	ContactBox ident.BoxID `cbor:"4,keyasint,omitempty"`
 	StartedAt  int64       `cbor:"5,keyasint,omitempty"`
-	// SignedAdmissions are the admissions that keepers have signed, one for a box.
+	// SignedAdmissions holds the admissions that keepers have signed, at most one per box.
 	SignedAdmissions []roster.Change `cbor:"6,keyasint,omitempty"`
-	// Accepted: a keeper of the other circle has said yes.
+	// Accepted reports that a keeper of the other circle has agreed.
 	Accepted bool `cbor:"7,keyasint,omitempty"`
-	// FrozenAt is since when the records take no change; zero while they do.
+	// FrozenAt is the time since which the circle state accepts no changes. It is zero until then.
 	FrozenAt int64 `cbor:"8,keyasint,omitempty"`
-	// CancelledAt is when it was called off, and Why a short code; zero while it holds.
+	// CancelledAt is the time at which the merge was cancelled, and CancelReason is a short code
+	// for the reason. Both are zero while the merge is in progress.
 	CancelledAt  int64  `cbor:"9,keyasint,omitempty"`
 	CancelReason string `cbor:"10,keyasint,omitempty"`
 }
 
-// MergeStep is what an Engage does. The numbers are stored.
+// MergeStep selects what an UpdatePendingMerge command does. The numeric values are stored.
 type MergeStep uint8
 
-// The steps of an engagement. Agreeing and Accepting come in any order.
+// The steps of a pending merge. MergeStepConsent and MergeStepAccept can occur in either order.
 const (
-	MergeStepBegin   MergeStep = 1 // takes Outlook, Who and Signed
-	MergeStepConsent MergeStep = 2 // takes Signed
-	MergeStepAccept  MergeStep = 3 // takes Outlook
-	MergeStepFreeze  MergeStep = 4 // when all have said yes
-	MergeStepCancel  MergeStep = 5 // takes Why, and Who unless nobody here wanted that
+	MergeStepBegin   MergeStep = 1 // uses Preview, Account and SignedAdmissions
+	MergeStepConsent MergeStep = 2 // uses SignedAdmissions
+	MergeStepAccept  MergeStep = 3 // uses Preview
+	MergeStepFreeze  MergeStep = 4 // allowed once everybody has agreed
+	MergeStepCancel  MergeStep = 5 // uses CancelReason, and Account if a user here cancelled
 )
 
-// UpdatePendingMerge takes a step of the engagement with a Ticket.
+// UpdatePendingMerge performs one step of the pending merge that Ticket identifies.
 type UpdatePendingMerge struct {
 	Step             MergeStep       `cbor:"1,keyasint"`
 	Ticket           string          `cbor:"2,keyasint"`
@@ -57,28 +60,30 @@ type UpdatePendingMerge struct {
 	Account          ident.AccountID `cbor:"4,keyasint,omitempty"`
 	SignedAdmissions []roster.Change `cbor:"5,keyasint,omitempty"`
 	CancelReason     string          `cbor:"6,keyasint,omitempty"`
-	// ConfirmUnfreeze says that whoever calls it off knows the records to be closed, and that the other circle
-	// has not taken them. Else the outcome is Changed when they are.
+	// ConfirmUnfreeze confirms that the proposer of a cancellation knows that the state is frozen
+	// and that the other circle has not accepted the merge bundle. Without it, cancelling a frozen
+	// merge results in VersionConflict.
 	ConfirmUnfreeze bool `cbor:"7,keyasint,omitempty"`
 }
 
 func pendingMergeKey() []byte { return []byte{tablePendingMerge} }
 
-// PendingMerge returns the last one, also if it was called off.
+// PendingMerge returns the most recent pending merge, even if it was cancelled.
 func (v View) PendingMerge() (e PendingMerge, ok bool) {
 	ok = v.get(pendingMergeKey(), &e)
 	return e, ok
 }
 
-// IsActive reports whether there is an engagement that was not called off.
+// IsActive reports whether a pending merge exists and has not been cancelled.
 func (e PendingMerge) IsActive() bool { return e.Ticket != "" && e.CancelledAt == 0 }
 
-// BoxesWithoutConsent returns the boxes whose keepers have not agreed yet.
+// BoxesWithoutConsent returns the boxes whose keepers have not consented yet.
 func (e PendingMerge) BoxesWithoutConsent(r *roster.State) []roster.Box {
 	return slices.DeleteFunc(r.Members(), func(b roster.Box) bool { return e.admissionIndex(b) >= 0 })
 }
 
-// admissionIndex returns the place of the admission that the present keeper of a box has signed, -1 when there is none.
+// admissionIndex returns the index of the admission that the box's current keeper has signed, or -1
+// if there is none.
 func (e PendingMerge) admissionIndex(b roster.Box) int {
 	return slices.IndexFunc(e.SignedAdmissions, func(c roster.Change) bool {
 		body, _ := c.MergeAdmitBody()
@@ -86,7 +91,8 @@ func (e PendingMerge) admissionIndex(b roster.Box) int {
 	})
 }
 
-// SignAdmissions returns the admissions of all boxes that a key keeps, signed with it.
+// SignAdmissions returns admissions for all boxes whose keeper has the given key, signed with that
+// key.
 func (o MergePreview) SignAdmissions(r *roster.State, keeper ident.Key, at int64) (signed []roster.Change) {
 	for _, b := range r.Members() {
 		if !b.KeeperKey.Equal(keeper.Public()) {
@@ -99,14 +105,15 @@ func (o MergePreview) SignAdmissions(r *roster.State, keeper ident.Key, at int64
 	return signed
 }
 
-// admissionBody is what a box is in its own circle.
+// admissionBody returns an admission body that describes a box as it is in its own circle.
 func admissionBody(r *roster.State, b roster.Box) roster.MergeAdmitBody {
 	h, _ := r.House(b.House)
 	return roster.MergeAdmitBody{Box: b.ID, BoxName: b.Name, House: b.House, HouseName: h.Name, Keeper: b.Keeper, KeeperKey: b.KeeperKey, Gift: b.Gift}
 }
 
-// isFrozenFor reports whether the records are being handed over, and must not change by an action. A takeover
-// changes nothing that goes along, and without it the engagement could not be called off.
+// isFrozenFor reports whether the state is being transferred to another circle and must not be
+// changed by the given command. A takeover is allowed because it changes nothing that is
+// transferred, and because the merge might be impossible to cancel without it.
 func (t *txn) isFrozenFor(act commandPayload) bool {
 	switch act.(type) {
 	case *UpdatePendingMerge, *Takeover:
@@ -165,7 +172,7 @@ func (g *UpdatePendingMerge) applyStep(t *txn, e *PendingMerge) ResultCode {
 		e.Accepted, e.Preview = true, *g.Preview
 	case MergeStepFreeze:
 		if !e.Accepted || len(e.BoxesWithoutConsent(t.roster)) > 0 {
-			return NotAuthorized // Invariant: no box goes anywhere without its keeper's word.
+			return NotAuthorized // Invariant: no box changes circles without its keeper's signature.
 		}
 		e.FrozenAt = max(t.cmd.Time, 1)
 	case MergeStepCancel:
@@ -174,7 +181,8 @@ func (g *UpdatePendingMerge) applyStep(t *txn, e *PendingMerge) ResultCode {
 	return Done
 }
 
-// addAdmissions takes admissions that the keepers of their boxes have signed, and keeps those that still count.
+// addAdmissions adds admissions that the keepers of the boxes have signed, and retains only the
+// admissions that are still valid.
 func (e *PendingMerge) addAdmissions(r *roster.State, signed []roster.Change) ResultCode {
 	if len(signed) == 0 {
 		return NotAuthorized

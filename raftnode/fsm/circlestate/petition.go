@@ -9,36 +9,39 @@ import (
 	"redhen/provision/roster"
 )
 
-// InheritanceDelay is for how many milliseconds a roster.KindInherit waits after the last signature
-// that it needs. Meanwhile SignPetition answers Waiting with no Needs; afterwards it makes
-// the change when it is proposed with Waited, by a box of one of the other keepers, if there
-// are any: the heir may be able to set the other clocks.
+// InheritanceDelay is how long a [roster.KindInherit] change waits after its last required
+// signature, in milliseconds. During that time, SignPetition returns PetitionPending with zero
+// MissingSignatures. Afterwards the change is applied when it is proposed with ElapsedDueAt set.
+// The proposer must be a box of one of the other keepers, if there are any, because the heir may be
+// able to set the clocks of the remaining boxes.
 const InheritanceDelay = 30 * 24 * 60 * 60 * 1000
 
-// DropPetition ends a petition of a kind of level 2. Account has signed it, or is the
-// old or the new keeper in it, or a keeper who may be asked to vouch for it. Whoever hands its
-// signatures in again begins to wait anew.
+// DropPetition withdraws a petition whose kind requires level 2. Account must have signed the
+// petition, be the old or the new keeper in it, or be a keeper who may be asked to vouch for it. If
+// the signatures are submitted again, the waiting period starts over.
 type DropPetition struct {
-	// ID is Petition.ID. Zero says that Account is alive, and ends all that takes them for dead: so
-	// a box that was cut off need not know what was asked meanwhile.
+	// ID is the result of [Petition.ID]. Zero declares that Account is alive, and withdraws all
+	// petitions that presume the user dead. A box that was partitioned therefore need not know
+	// which petitions were opened in the meantime.
 	ID      [32]byte        `cbor:"1,keyasint"`
 	Account ident.AccountID `cbor:"2,keyasint"`
 }
 
-// ID names a petition by what is signed: two kinds may share a body.
+// ID identifies a petition by the kind and body of its change. The kind is included because two
+// kinds can have the same body.
 func (p Petition) ID() [32]byte { return petitionID(p.Change) }
 
 func petitionID(c roster.Change) [32]byte {
 	return sha256.Sum256(append([]byte{byte(c.Kind)}, c.Body...))
 }
 
-// NewAliveCommand returns what to propose when a person has logged in: the end of every petition
-// that takes them for dead.
+// NewAliveCommand returns the command to propose when a user has logged in. The command withdraws
+// every petition that presumes the user dead.
 func NewAliveCommand(id ident.AccountID) Command {
 	return Command{DropPetition: &DropPetition{Account: id}}
 }
 
-// InheritanceClaims returns the petitions that take a keeper for dead.
+// InheritanceClaims returns the petitions that presume a keeper dead.
 func (v View) InheritanceClaims(id ident.AccountID) []Petition {
 	return slices.DeleteFunc(v.Petitions(), func(p Petition) bool {
 		old, _ := v.oldAndNewKeeper(p.Change)
@@ -46,7 +49,8 @@ func (v View) InheritanceClaims(id ident.AccountID) []Petition {
 	})
 }
 
-// oldAndNewKeeper returns from whom to whom a change gives a box; nobody, if it does not.
+// oldAndNewKeeper returns the current and the new keeper of the box that a change transfers. Both
+// are empty if the change transfers no box.
 func (v View) oldAndNewKeeper(c roster.Change) (old, next ident.AccountID) {
 	body, _ := c.KeeperChangeBody()
 	box, _ := v.Roster().Box(body.Box)
@@ -64,10 +68,10 @@ func (p *SignPetition) apply(t *txn) ResultCode {
 	combined, missing, code := t.combineSignatures(p.Change, known, open)
 	switch {
 	case p.ElapsedDueAt != 0 && p.ElapsedDueAt != known.DueAt:
-		return NotFound // it was ended meanwhile
+		return NotFound // the petition was withdrawn in the meantime
 	case code != Done:
 		return code
-	case missing == 0 && !t.needsVoteTransfer(combined) && (kind != roster.KindInherit || t.isInheritanceDue(known, p.ElapsedDueAt)): // see Parts
+	case missing == 0 && !t.needsVoteTransfer(combined) && (kind != roster.KindInherit || t.isInheritanceDue(known, p.ElapsedDueAt)): // see PendingDepartures
 		return t.applyRosterChange(combined)
 	case !open && t.meta.PetitionCount >= petitionLimit(kind):
 		return LimitReached
@@ -83,7 +87,8 @@ func (p *SignPetition) apply(t *txn) ResultCode {
 	return PetitionPending
 }
 
-// combineSignatures unites the signatures of a change with those of its petition, and counts the missing ones.
+// combineSignatures combines the signatures of a change with those of its open petition, and counts
+// the signatures that are still missing.
 func (t *txn) combineSignatures(c roster.Change, known Petition, open bool) (combined roster.Change, missing int, code ResultCode) {
 	combined, missing, err := t.roster.MergeSignatures(c)
 	if err == nil && open {
@@ -101,7 +106,9 @@ func (t *txn) combineSignatures(c roster.Change, known Petition, open bool) (com
 	return combined, missing, code
 }
 
-// petitionLimit keeps places for saying that a box is lost: anybody with an account can ask for a box.
+// petitionLimit returns how many petitions may be open when one of the given kind is added. Half of
+// the slots are reserved for declaring a box lost, because any user with an account can request a
+// box.
 func petitionLimit(k roster.Kind) uint64 {
 	if k.Level() > 1 {
 		return MaxPetitions / 2
@@ -109,13 +116,14 @@ func petitionLimit(k roster.Kind) uint64 {
 	return MaxPetitions
 }
 
-// scheduleInheritance returns when an inheritance is due. The wait begins by the latest of three
-// clocks, so that one which is behind does not shorten it.
+// scheduleInheritance returns the time at which an inheritance is due, and starts the waiting
+// period once all signatures are present. The period starts at the latest of three clock readings,
+// so that a slow clock cannot shorten it.
 func (t *txn) scheduleInheritance(p Petition, combined roster.Change, missing int) int64 {
 	if missing > 0 || p.DueAt != 0 {
 		return p.DueAt
 	}
-	body, _ := combined.KeeperChangeBody() // it was gathered
+	body, _ := combined.KeeperChangeBody() // the roster has already validated the body
 	t.logEvent(t.keeperChangeEvent("heir-named", t.roster, body.Box, body.Keeper))
 	return max(t.cmd.Time, p.OpenedAt, body.Time) + InheritanceDelay
 }
@@ -124,7 +132,8 @@ func (t *txn) isInheritanceDue(p Petition, elapsedDueAt int64) bool {
 	return p.DueAt > 0 && elapsedDueAt == p.DueAt && t.cmd.Time >= p.DueAt && t.CanTimeInheritance(t.cmd.Proposer, p)
 }
 
-// CanTimeInheritance reports whether a box is one of those that count the days of an inheritance.
+// CanTimeInheritance reports whether a box is one of those that may measure the waiting period of
+// an inheritance.
 func (v View) CanTimeInheritance(box ident.BoxID, p Petition) bool {
 	old, heir := v.oldAndNewKeeper(p.Change)
 	other := func(b roster.Box) bool { return b.Keeper != old && b.Keeper != heir }
@@ -159,8 +168,8 @@ func (t *txn) canDropPetition(p Petition, a Account) bool {
 	return kind.Level() > 1 && (a.ID == old || a.ID == next || canVouch || p.Change.IsSignedBy(a.KeeperKey))
 }
 
-// withdrawPetition drops a petition because of a person. The diary tells of an inheritance that all had
-// signed, or that was asked for while its keeper lives.
+// withdrawPetition deletes a petition because of the given user. It logs an event for an
+// inheritance that everybody had signed, or that was requested while its keeper is alive.
 func (t *txn) withdrawPetition(p Petition, by Account) {
 	t.dropPetition(p)
 	body, _ := p.Change.KeeperChangeBody()
@@ -171,7 +180,8 @@ func (t *txn) withdrawPetition(p Petition, by Account) {
 	}
 }
 
-// dropTransfersTo drops what would give a box to an account under a key that its password opens no more.
+// dropTransfersTo withdraws the petitions that would give a box to an account under a key that the
+// account's password does not unlock any more.
 func (t *txn) dropTransfersTo(a Account) {
 	for _, p := range t.Petitions() {
 		if _, next := t.oldAndNewKeeper(p.Change); next == a.ID {
@@ -180,8 +190,8 @@ func (t *txn) dropTransfersTo(a Account) {
 	}
 }
 
-// dropObsoletePetitions drops those that no signature can complete in the new roster;
-// the one that has just succeeded is among them.
+// dropObsoletePetitions deletes the petitions that no signature can complete under the new roster.
+// This includes the petition that has just succeeded.
 func (t *txn) dropObsoletePetitions() {
 	for _, p := range t.Petitions() {
 		if _, _, err := t.roster.MergeSignatures(p.Change); err != nil {

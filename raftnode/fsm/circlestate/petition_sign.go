@@ -7,11 +7,11 @@ import (
 	"redhen/provision/roster"
 )
 
-// SubmitPetition submits a change that key has signed, and returns the outcome of the petition that is
-// closest to completion. look reads the circle state, and submit commits a command.
+// SubmitPetition submits a change that key has signed, and returns the outcome of the petition that
+// is closest to completion. The read function reads the circle state, and submit commits a command.
 //
-// Keepers who sign within the same moment each open a petition of their own, because the bodies
-// differ in their time. Sign therefore also signs the equivalent petitions that were committed
+// Keepers who sign at the same moment each open a petition of their own, because the bodies differ
+// in their time. SubmitPetition therefore also signs the equivalent petitions that were committed
 // earlier, so that the first of them gathers all signatures.
 func SubmitPetition(change roster.Change, key ident.Key, read func(func(View) error) error, submit func(Command) (Outcome, error)) (Outcome, error) {
 	best, err := submit(Command{SignPetition: &SignPetition{Change: change}})
@@ -29,7 +29,7 @@ func SubmitPetition(change roster.Change, key ident.Key, read func(func(View) er
 		}
 		out, err := submit(Command{SignPetition: &SignPetition{Change: roster.AddSignature(p.Change, key)}})
 		switch {
-		case out.Code == VersionConflict: // another keeper has completed it meanwhile
+		case out.Code == VersionConflict: // another keeper has completed it in the meantime
 			return Outcome{Code: Done}, nil
 		case err != nil:
 			return best, err
@@ -40,8 +40,8 @@ func SubmitPetition(change roster.Change, key ident.Key, read func(func(View) er
 	return best, nil
 }
 
-// DistinctPetitions is Petitions with equivalent ones counted once: of each group, it returns the petition
-// that has the most signatures.
+// DistinctPetitions is like [View.Petitions], but counts equivalent petitions once. From each group
+// it returns the petition that has the most signatures.
 func (v View) DistinctPetitions() (list []Petition) {
 	for _, p := range v.Petitions() {
 		i := slices.IndexFunc(list, func(o Petition) bool { return o.Change.IsSameRequest(p.Change) })

@@ -13,116 +13,122 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// What a circle may hold at most, and how large a record may be.
+// Limits on the number of records in a circle and on the size of a record.
 const (
 	MaxAccounts           = 4096
 	MaxSpaces             = 4096
-	MaxAppPasswords       = 32   // of one account
-	MaxInvites            = 1024 // open at once
-	MaxPetitions          = 64   // open at once
-	MaxEvents             = 1000 // rows kept
-	MaxRememberedCommands = 4096 // command IDs remembered
-	MaxCopies             = 9    // of one space
+	MaxAppPasswords       = 32   // per account
+	MaxInvites            = 1024 // open at the same time
+	MaxPetitions          = 64   // open at the same time
+	MaxEvents             = 1000 // events kept in the event log
+	MaxRememberedCommands = 4096 // command IDs kept for deduplication
+	MaxCopies             = 9    // per space
 
-	maxTextLen         = 255 // bytes of a name for people
+	maxTextLen         = 255 // bytes in a display name
 	maxSecretSize      = 1024
 	maxSettingsListLen = 1024
 )
 
-// Account is one person of the circle. Devices change only by AddAppPassword and
-// RemoveAppPassword, so that a changed password never loses a device added meanwhile.
+// Account is a user of the circle. Its AppPasswords change only through AddAppPassword and
+// RemoveAppPassword, so that a password change never drops an app password that was added
+// concurrently.
 type Account struct {
 	ID ident.AccountID `cbor:"1,keyasint"`
-	// Name is what the person logs in with; see CheckName.
+	// Name is the login name; see [CheckName].
 	Name string `cbor:"2,keyasint"`
-	// FullName is what others read, at most 255 bytes.
+	// FullName is the display name, at most 255 bytes.
 	FullName string `cbor:"3,keyasint,omitempty"`
-	// Password is a record of appliance/account, empty while none is set.
+	// Password is a password record of appliance/account. It is empty while no password is set.
 	Password []byte `cbor:"4,keyasint,omitempty"`
-	// SessionEpoch ends all older sessions when it grows; it never shrinks.
+	// SessionEpoch invalidates all older sessions when it increases. It never decreases.
 	SessionEpoch uint64 `cbor:"5,keyasint,omitempty"`
-	// KeeperKey is the public half of SealedKey; everybody has one, for a box to come.
+	// KeeperKey is the public key that belongs to SealedKey. Every user has one, in case they
+	// become the keeper of a box.
 	KeeperKey ed25519.PublicKey `cbor:"6,keyasint,omitempty"`
-	// SealedKey is opened by the password alone.
+	// SealedKey is the encrypted private keeper key. Only the user's password unlocks it.
 	SealedKey    []byte        `cbor:"7,keyasint,omitempty"`
 	AppPasswords []AppPassword `cbor:"8,keyasint,omitempty"`
-	// Space is the account's own, zero when it has none.
+	// Space is the account's personal space, or zero if it has none.
 	Space ident.ShardID `cbor:"9,keyasint,omitempty"`
-	// InvitedBy is empty for the founder.
+	// InvitedBy is the account that invited this user. It is empty for the founder of the circle.
 	InvitedBy ident.AccountID `cbor:"10,keyasint,omitempty"`
 	Created   int64           `cbor:"11,keyasint,omitempty"`
-	// Removed accounts keep their ID for ever and have neither name nor secrets in force.
+	// Removed marks a removed account. Its ID stays reserved forever, but its name and its secrets
+	// are not valid any more.
 	Removed bool `cbor:"12,keyasint,omitempty"`
-	// Version is the log index of the last change, set by Apply: the If of the next one.
+	// Version is the log index of the last change. Apply sets it, and the next change must pass it
+	// as IfVersion.
 	Version uint64 `cbor:"13,keyasint,omitempty"`
-	// Passkeys change only by AddPasskey and RemovePasskey.
+	// Passkeys change only through AddPasskey and RemovePasskey.
 	Passkeys []Passkey `cbor:"41,keyasint,omitempty"`
 }
 
-// AppPassword is a password of its own for one program or machine of an account.
+// AppPassword is a separate password for one client or device of an account.
 type AppPassword struct {
-	// ID is 1 to 32 of the characters of a login name.
+	// ID consists of 1 to 32 of the characters that are allowed in a login name.
 	ID             string `cbor:"1,keyasint"`
 	Name           string `cbor:"2,keyasint,omitempty"`
 	PasswordRecord []byte `cbor:"3,keyasint,omitempty"`
 	Created        int64  `cbor:"4,keyasint,omitempty"`
 }
 
-// Space is what one account or group keeps.
+// Space describes a tree of files that belongs to one account or is shared by a group.
 type Space struct {
 	ID ident.ShardID `cbor:"1,keyasint"`
-	// Name stands in addresses and follows CheckName; an account's own space bears its name.
+	// Name appears in addresses and must satisfy CheckName. A personal space has the name of its
+	// account.
 	Name string `cbor:"2,keyasint"`
-	// Title is what people read, at most 255 bytes; empty means Name.
+	// Title is the display name, at most 255 bytes. If it is empty, Name is shown.
 	Title string          `cbor:"3,keyasint,omitempty"`
 	Owner ident.AccountID `cbor:"4,keyasint"`
-	// Copies wanted; zero means three.
+	// Copies is the desired number of copies. Zero means three.
 	Copies  int    `cbor:"5,keyasint,omitempty"`
 	Created int64  `cbor:"6,keyasint,omitempty"`
 	Version uint64 `cbor:"7,keyasint,omitempty"`
-	// InitialReplicas are the replicas that began it, set by Apply: the membership of the
-	// shard at its first index, whatever its placement became since.
+	// InitialReplicas lists the replicas with which the space was created; Apply sets it. They form
+	// the shard's membership at its first log index, however the placement has changed since.
 	InitialReplicas []placement.Replica `cbor:"8,keyasint,omitempty"`
 
-	// The rest needs level 2. A new space may come with Members and a Site; after that they
-	// change by their own commands alone.
+	// The remaining fields require level 2. A new space may be created with Members and a Site.
+	// After that, those fields change only through their own commands.
 
-	// Members stand in the order in which they came. The owner is none of them.
+	// Members is in the order in which the members were added. It does not include the owner.
 	Members []Member `cbor:"9,keyasint,omitempty"`
-	// DeletedAt is since when it is hidden, in Unix milliseconds; zero while it is in use.
+	// DeletedAt is the time at which the space was soft-deleted, in Unix milliseconds. It is zero
+	// while the space is in use.
 	DeletedAt int64 `cbor:"10,keyasint,omitempty"`
-	// Site is nil for all but sites.
+	// Site is nil unless the space is a website.
 	Site *Site `cbor:"11,keyasint,omitempty"`
-	// IsSharedFolder makes an album a shared folder: its first page is a list.
+	// IsSharedFolder turns an album into a shared folder, whose first page is a directory listing.
 	IsSharedFolder bool `cbor:"12,keyasint,omitempty"`
 }
 
-// SpaceSpec is a space with the replicas that begin it, numbered from 1.
+// SpaceSpec describes a space to create, with its initial replicas. Their IDs count from 1.
 type SpaceSpec struct {
 	Space    Space               `cbor:"1,keyasint"`
 	Replicas []placement.Replica `cbor:"2,keyasint"`
 }
 
-// Placement says which boxes hold a shard. Version is the log index of the last
-// change; Next is the replica ID to be given out next, and never falls.
+// Placement lists the boxes that should hold a shard. Version is the log index of the last change.
+// NextReplicaID is the next replica ID to assign, and never decreases.
 type Placement struct {
 	Version       uint64              `cbor:"1,keyasint,omitempty"`
 	Replicas      []placement.Replica `cbor:"2,keyasint,omitempty"`
 	NextReplicaID ident.ReplicaID     `cbor:"3,keyasint,omitempty"`
-	// Era counts how often the shard went on without a majority of its voters, and
-	// Begins is the replica with which the present era began; zero in the first one.
+	// Era counts how often the shard has continued without a majority of its voters.
+	// EraFirstReplica is the replica that began the current era; it is zero in the first era.
 	Era             uint64          `cbor:"4,keyasint,omitempty"`
 	EraFirstReplica ident.ReplicaID `cbor:"5,keyasint,omitempty"`
 
-	// The rest needs level 2.
+	// The remaining fields require level 2.
 
-	// Lost is nil unless the space is lost. Then there are no Replicas.
+	// Lost is nil unless the space is lost, in which case Replicas is empty.
 	Lost *LostSpace `cbor:"6,keyasint,omitempty"`
-	// LastResetEra is the last era that began empty; zero: none did.
+	// LastResetEra is the last era that began with an empty space, or zero if none did.
 	LastResetEra uint64 `cbor:"7,keyasint,omitempty"`
 }
 
-// ReplicaIDAt returns the replica that a box should hold, zero when none.
+// ReplicaIDAt returns the ID of the replica that a box should hold, or zero if there is none.
 func (p Placement) ReplicaIDAt(box ident.BoxID) (id ident.ReplicaID) {
 	for _, r := range p.Replicas {
 		if r.Box == box {
@@ -132,55 +138,62 @@ func (p Placement) ReplicaIDAt(box ident.BoxID) (id ident.ReplicaID) {
 	return id
 }
 
-// BoxSettings is what a keeper decided about a box. Only the box itself sets them.
+// BoxSettings holds the settings that a keeper chose for a box. Only the box itself can set them.
 type BoxSettings struct {
-	// CircleQuota is the room for the circle in bytes; zero means no limit.
+	// CircleQuota is the disk space that the box offers to the circle, in bytes. Zero means no
+	// limit.
 	CircleQuota int64 `cbor:"1,keyasint,omitempty"`
-	// RefusedAccounts lists accounts whose spaces the box will not hold.
+	// RefusedAccounts lists the accounts whose spaces the box will not store.
 	RefusedAccounts []ident.AccountID `cbor:"2,keyasint,omitempty"`
-	// UploadKBps limits bulk uploads, in 1,000 bytes a second; zero means no limit. It holds from
-	// UploadLimitStart to UploadLimitEnd, in minutes after midnight on the box's clock; always when they are the same.
+	// UploadKBps limits bulk uploads, in units of 1,000 bytes per second. Zero means no limit. The
+	// limit applies from UploadLimitStart to UploadLimitEnd, which are minutes after midnight on
+	// the box's clock. If the two are equal, it always applies.
 	UploadKBps       int64 `cbor:"3,keyasint,omitempty"`
 	UploadLimitStart int   `cbor:"9,keyasint,omitempty"`
 	UploadLimitEnd   int   `cbor:"10,keyasint,omitempty"`
-	// NoAutoUpdate boxes do not update by themselves.
+	// NoAutoUpdate stops the box from installing updates by itself.
 	NoAutoUpdate bool `cbor:"4,keyasint,omitempty"`
-	// SupportedLevel is the newest format level that the program on the box can read.
+	// SupportedLevel is the newest format level that the software on the box can read.
 	SupportedLevel uint64 `cbor:"5,keyasint,omitempty"`
-	// NoDrills: the box takes no part in fire drills.
+	// NoDrills excludes the box from fire drills.
 	NoDrills bool `cbor:"6,keyasint,omitempty"`
-	// Retiring: the box is about to retire, and its copies move to others.
+	// Retiring means that the box is about to retire, and that its replicas are moving to other
+	// boxes.
 	Retiring bool `cbor:"7,keyasint,omitempty"`
-	// UpdatingUntil: the box installs a release and may be away until then, in milliseconds.
-	// No other box begins to meanwhile, since all of them hold the circle's own shard.
+	// UpdatingUntil is the time, in Unix milliseconds, until which the box may be offline to
+	// install a release. No other box starts an update before then, because all boxes hold the
+	// circle shard.
 	UpdatingUntil int64 `cbor:"8,keyasint,omitempty"`
-	// BoxesInOtherHouses lists boxes that are near on the network and yet stand in another house, by
-	// the keeper's word.
+	// BoxesInOtherHouses lists the boxes that are close by on the network but, according to the
+	// keeper, are in a different house.
 	BoxesInOtherHouses []ident.BoxID `cbor:"11,keyasint,omitempty"`
 
-	// The rest needs level 2.
+	// The remaining fields require level 2.
 
-	// EvictionNotices has the notices for Refuses as they were noted last, and is kept by Apply. Readers ask View.EvictionNotices.
+	// EvictionNotices holds the last recorded notice for each of the RefusedAccounts. Apply
+	// maintains it. Readers should call [View.EvictionNotices] instead.
 	EvictionNotices map[ident.AccountID]EvictionNotice `cbor:"12,keyasint,omitempty"`
-	// AccountQuotas is how many bytes the spaces of an account may take here; no entry means no limit.
+	// AccountQuotas limits how many bytes the spaces of each account may use on this box. An
+	// account without an entry has no limit.
 	AccountQuotas map[ident.AccountID]int64 `cbor:"13,keyasint,omitempty"`
-	// HiddenSites lists the sites that the box does not show.
+	// HiddenSites lists the sites that the box does not serve.
 	HiddenSites []ident.ShardID `cbor:"14,keyasint,omitempty"`
-	// QuotaConfirmed: the keeper has confirmed Given as a bound for which copies may go.
+	// QuotaConfirmed means that the keeper has confirmed CircleQuota as a limit for which replicas
+	// may be evicted.
 	QuotaConfirmed bool `cbor:"15,keyasint,omitempty"`
 }
 
 const minutesPerDay = 24 * 60
 
-// UploadLimitAt returns how many bytes of bulk a second the box may send at a moment, on the
-// clock of its place; zero means as many as go.
+// UploadLimitAt returns how many bytes of bulk data per second the box may send at the given time,
+// which must be in the box's local time zone. Zero means no limit.
 func (b BoxSettings) UploadLimitAt(now time.Time) int64 {
 	minute := now.Hour()*60 + now.Minute()
 	applies := b.UploadLimitStart <= minute && minute < b.UploadLimitEnd
 	switch {
 	case b.UploadLimitStart == b.UploadLimitEnd:
 		applies = true
-	case b.UploadLimitStart > b.UploadLimitEnd: // over midnight
+	case b.UploadLimitStart > b.UploadLimitEnd: // the period spans midnight
 		applies = minute >= b.UploadLimitStart || minute < b.UploadLimitEnd
 	}
 	if !applies {
@@ -189,10 +202,10 @@ func (b BoxSettings) UploadLimitAt(now time.Time) int64 {
 	return b.UploadKBps * 1000
 }
 
-// MaxUpdateDuration bounds how far ahead Updating may be, in milliseconds.
+// MaxUpdateDuration limits how far in the future UpdatingUntil may be, in milliseconds.
 const MaxUpdateDuration = 60 * 60 * 1000
 
-// Invite lets whoever knows the secret behind Hash make one account.
+// Invite lets anyone who knows the secret behind Hash create one account.
 type Invite struct {
 	Hash      [32]byte        `cbor:"1,keyasint"`
 	Name      string          `cbor:"2,keyasint,omitempty"`
@@ -202,22 +215,24 @@ type Invite struct {
 	Expires   int64           `cbor:"6,keyasint"`
 }
 
-// Petition is a roster change that waits for further signatures.
+// Petition is a roster change that is waiting for more signatures.
 type Petition struct {
 	Change roster.Change `cbor:"1,keyasint"`
 	// OpenedAt is the time of the first signature.
 	OpenedAt int64 `cbor:"2,keyasint,omitempty"`
-	// DueAt is when an inheritance has waited for long enough; zero until all have signed.
+	// DueAt is the time at which the waiting period of an inheritance ends. It is zero until
+	// everybody has signed.
 	DueAt int64 `cbor:"3,keyasint,omitempty"`
 }
 
-// Event is one row of the diary: what happened, for a page to put into words.
+// Event is an entry in the event log. It records what happened in structured form, which the
+// frontend turns into a message.
 type Event struct {
 	Time     int64       `cbor:"1,keyasint,omitempty"`
 	Proposer ident.BoxID `cbor:"2,keyasint,omitempty"`
 	// Type is a short code, such as "box-admitted".
 	Type string `cbor:"3,keyasint"`
-	// Attrs holds what the sentence needs: names, IDs, numbers.
+	// Attrs holds the values that the message needs, such as names, IDs and numbers.
 	Attrs map[string]string `cbor:"4,keyasint,omitempty"`
 }
 
@@ -227,8 +242,8 @@ var (
 	errOutOfBounds = errors.New("too long")
 )
 
-// CheckName refuses what cannot be a login name or the name of a space: it has 1
-// to 32 of a–z, 0–9, dot, dash and underscore, and begins and ends with a letter or digit.
+// CheckName returns an error if s is not a valid login name or space name. A valid name has 1 to 32
+// characters from a–z, 0–9, dot, dash and underscore, and begins and ends with a letter or digit.
 func CheckName(s string) error {
 	if len(s) < 1 || len(s) > 32 || strings.Trim(s, ".-_") != s {
 		return errInvalidName
@@ -242,8 +257,8 @@ func CheckName(s string) error {
 	return nil
 }
 
-// checkText allows any UTF-8 of up to 255 bytes without control characters. It
-// asks no Unicode table, whose next edition would make boxes disagree.
+// checkText accepts any valid UTF-8 of up to 255 bytes that has no control characters. It uses no
+// Unicode tables, because a new version of those could make boxes disagree.
 func checkText(s string) error {
 	if len(s) > maxTextLen || !utf8.ValidString(s) {
 		return errInvalidText
@@ -256,7 +271,7 @@ func checkText(s string) error {
 	return nil
 }
 
-// checkHexID wants what ident draws: 16 lower-case hex digits.
+// checkHexID requires the format of the IDs that package ident generates: 16 lower-case hex digits.
 func checkHexID(s string) error {
 	if len(s) != 16 || strings.Trim(s, "0123456789abcdef") != "" {
 		return fmt.Errorf("%.32q is no ID", s)
@@ -350,7 +365,7 @@ func (e *Event) check() error {
 	return err
 }
 
-// WantedCopies returns Copies, three when none were named.
+// WantedCopies returns Copies, or three if Copies is zero.
 func (s Space) WantedCopies() int {
 	if s.Copies == 0 {
 		return 3

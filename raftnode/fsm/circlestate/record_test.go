@@ -25,7 +25,7 @@ func TestCheckName_ValidatesLoginNames(t *testing.T) {
 	}
 }
 
-// Each limit refuses at proposing, and again at decoding.
+// Each limit is enforced both when a command is encoded and when it is decoded.
 func TestCommand_EnforcesLimits(t *testing.T) {
 	m := newTestMember(t, 1)
 	person := func(change func(*Account)) Command {
@@ -85,7 +85,7 @@ func TestPutAccount_CreatesAndUpdates(t *testing.T) {
 	}
 	a := guest.newAccount()
 	a.KeeperKey = nil
-	c.applyExpect(NotFound, m[0], put(a, 0, nil)) // the space it names does not exist
+	c.applyExpect(NotFound, m[0], put(a, 0, nil)) // the account's space does not exist
 	space := guest.spaceSpec()
 	space.Replicas = m[1].spaceSpec(m[0]).Replicas
 	c.applyExpect(Done, m[0], put(a, 0, space))
@@ -129,7 +129,7 @@ func TestAppPasswords_AddAndRemove(t *testing.T) {
 	c.applyExpect(Done, m[0], add("d1"))
 	c.applyExpect(AlreadyExists, m[0], add("d1"))
 	stale := Command{PutAccount: &PutAccount{Account: before, IfVersion: before.Version}}
-	c.applyExpect(VersionConflict, m[0], stale) // a password change made before the device was added
+	c.applyExpect(VersionConflict, m[0], stale) // a password change prepared before the app password was added
 	for i := 2; i <= MaxAppPasswords; i++ {
 		c.applyExpect(Done, m[0], add(fmt.Sprintf("d%d", i)))
 	}
@@ -167,7 +167,7 @@ func TestRemoveAccount_InvalidatesNameAndCredentials(t *testing.T) {
 	heir.ID, heir.Space = "00000000000000aa", 0
 	c.applyExpect(Done, m[0], Command{PutAccount: &PutAccount{Account: heir}}) // the name is free again
 	heir.ID, heir.Name = a.ID, "hen9"
-	c.applyExpect(AlreadyExists, m[0], Command{PutAccount: &PutAccount{Account: heir}}) // the ID never is
+	c.applyExpect(AlreadyExists, m[0], Command{PutAccount: &PutAccount{Account: heir}}) // the ID is never free again
 	if _, ok := c.view().SpaceByName("hen2"); !ok {
 		t.Error("the space went with the account")
 	}
@@ -190,7 +190,7 @@ func TestInvite_CreateUseAndExpire(t *testing.T) {
 	c.applyExpect(Done, m[0], Command{Invite: &invite})
 	c.now = invite.Expires + 1
 	c.applyExpect(InviteExpired, m[0], use("guest"))
-	c.applyExpect(Done, m[0], Command{Invite: &invite}) // an expired one takes it back
+	c.applyExpect(Done, m[0], Command{Invite: &invite}) // an invite that has already expired deletes the stored one
 	c.applyExpect(NotFound, m[0], Command{Invite: &invite})
 	c.applyExpect(NotFound, m[0], Command{Invite: &Invite{InvitedBy: "00000000000000ff", Expires: c.now + 1000}})
 
@@ -200,7 +200,7 @@ func TestInvite_CreateUseAndExpire(t *testing.T) {
 	one := Command{Invite: &Invite{Hash: [32]byte{3}, InvitedBy: m[0].account, Expires: c.now + 50_000}}
 	c.applyExpect(LimitReached, m[0], one)
 	c.now += 6000
-	c.applyExpect(Done, m[0], one) // the expired ones made room
+	c.applyExpect(Done, m[0], one) // the expired invites were deleted to make room
 	if n := len(c.view().Invites()); n != 1 {
 		t.Errorf("%d invites, want 1", n)
 	}
@@ -246,7 +246,7 @@ func TestSetPlacement_NeverReusesReplicaID(t *testing.T) {
 		return placement.Replica{ID: id, Box: b.boxID(), Role: r}
 	}
 	c.applyExpect(Done, m[0], set(4, on(1, m[0], placement.Voter), on(2, m[1], placement.Learner), on(3, m[2], placement.Learner)))
-	c.applyExpect(Done, m[0], set(4, on(1, m[0], placement.Voter), on(2, m[1], placement.Voter))) // promoted, and one left
+	c.applyExpect(Done, m[0], set(4, on(1, m[0], placement.Voter), on(2, m[1], placement.Voter))) // one replica is promoted and one is removed
 	c.applyExpect(Invalid, m[0], set(4, on(1, m[0], placement.Voter), on(3, m[2], placement.Learner)))
 	c.applyExpect(Invalid, m[0], set(4, on(1, m[1], placement.Voter)))
 	c.applyExpect(Invalid, m[0], set(3, on(1, m[0], placement.Voter)))
@@ -260,7 +260,7 @@ func TestSetPlacement_NeverReusesReplicaID(t *testing.T) {
 	stale.ID, stale.SetPlacement.Shard = [16]byte{}, 12345
 	c.applyExpect(NotFound, m[0], stale)
 	c.applyExpect(Done, m[0], Command{RosterChange: &RosterChange{c.lostBoxChange(m[2], m[0], m[1])}})
-	c.applyExpect(Done, m[0], set(6, on(4, m[2], placement.Learner), on(5, m[1], placement.Voter))) // a dead box's replica may stay a while
+	c.applyExpect(Done, m[0], set(6, on(4, m[2], placement.Learner), on(5, m[1], placement.Voter))) // the replica of a lost box may stay for a while
 }
 
 func TestSetBoxSettings_AffectsOnlyProposer(t *testing.T) {
@@ -288,7 +288,7 @@ func TestLevel_RisesWhenAllActiveBoxesSupportIt(t *testing.T) {
 	}
 }
 
-// Rule: no two boxes update at once, and a clock that is wrong holds up nobody for long.
+// No two boxes update at the same time, and a wrong clock does not block other boxes for long.
 func TestSetBoxSettings_AllowsOneUpdateAtATime(t *testing.T) {
 	c, m := newCircleWithMembers(t, 3)
 	const now, minute = int64(1_800_000_000_000), int64(60_000)
@@ -298,9 +298,9 @@ func TestSetBoxSettings_AllowsOneUpdateAtATime(t *testing.T) {
 		want      ResultCode
 	}{
 		{m[0], now, now + 15*minute, Done},
-		{m[0], now + minute, now + 15*minute, Done}, // the same again
+		{m[0], now + minute, now + 15*minute, Done}, // the same deadline again
 		{m[1], now + minute, now + 16*minute, VersionConflict},
-		{m[1], now + minute, 0, Done}, // what is over is no turn
+		{m[1], now + minute, 0, Done}, // a deadline in the past claims no update slot
 		{m[1], now + 15*minute, now + 30*minute, Done},
 		{m[0], now + 16*minute, now + 31*minute, VersionConflict},
 		{m[1], now + 17*minute, 0, Done},
@@ -335,7 +335,7 @@ func TestSignPetition_CollectsSignatures(t *testing.T) {
 	if v.Roster().IsActive(m[2].boxID()) || len(v.Petitions()) != 0 || v.readMeta().PetitionCount != 0 {
 		t.Error("the box is still a member, or the petition still open")
 	}
-	c.applyExpect(Rejected, m[1], Command{SignPetition: &SignPetition{Change: fullySigned}}) // it is gone already
+	c.applyExpect(Rejected, m[1], Command{SignPetition: &SignPetition{Change: fullySigned}}) // the box has already been removed
 }
 
 func TestPetition_IsDroppedWhenObsolete(t *testing.T) {

@@ -7,21 +7,22 @@ import (
 	"redhen/provision/ident"
 )
 
-// RenumberedFilesEvent is a row of the diary: files got a number when their space switched to level 2, at which their
-// names count as those of others. It is for their owner's eyes alone.
+// RenumberedFilesEvent is an event that lists files which got a number in their name when their
+// space was upgraded to level 2, because their names collide with other names at that level. Only
+// the owner of the files may see it.
 type RenumberedFilesEvent struct {
 	Owner        ident.AccountID
-	Paths        []string // as they are now; of a long one its end
-	OmittedCount int      // for whose paths the row had no place
+	Paths        []string // the new paths; a long path is cut at its start
+	OmittedCount int      // number of paths that did not fit into the event
 }
 
 const (
 	eventTypeRenumbered = "names-numbered"
-	// MaxRenumberedPaths is how many paths such a row has at most.
+	// MaxRenumberedPaths is the maximum number of paths in a RenumberedFilesEvent.
 	MaxRenumberedPaths = 14
 )
 
-// ToEvent returns the row as it is stored.
+// ToEvent converts n to the form in which it is stored in the event log.
 func (n RenumberedFilesEvent) ToEvent() *Event {
 	attrs := map[string]string{"account": string(n.Owner), "more": strconv.Itoa(n.OmittedCount + max(len(n.Paths)-MaxRenumberedPaths, 0))}
 	for i, path := range n.Paths[:min(len(n.Paths), MaxRenumberedPaths)] {
@@ -30,13 +31,14 @@ func (n RenumberedFilesEvent) ToEvent() *Event {
 	return &Event{Type: eventTypeRenumbered, Attrs: attrs}
 }
 
-// AsRenumberedFilesEvent reads such a row; false for any other.
+// AsRenumberedFilesEvent decodes e as a RenumberedFilesEvent. It returns false for any other type
+// of event.
 func (e Event) AsRenumberedFilesEvent() (n RenumberedFilesEvent, ok bool) {
 	if e.Type != eventTypeRenumbered {
 		return n, false
 	}
 	n.Owner = ident.AccountID(e.Attrs["account"])
-	n.OmittedCount, _ = strconv.Atoi(e.Attrs["more"]) // a text that is no number counts as none
+	n.OmittedCount, _ = strconv.Atoi(e.Attrs["more"]) // a value that is not a number counts as zero
 	for i := range MaxRenumberedPaths {
 		if path := e.Attrs[strconv.Itoa(i)]; path != "" {
 			n.Paths = append(n.Paths, path)

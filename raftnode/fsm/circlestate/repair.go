@@ -12,12 +12,15 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// ErrNoRoster says that the records do not tell who belongs to the circle.
+// ErrNoRoster means that the stored state does not show which boxes belong to the circle.
 var ErrNoRoster = errors.New("directory: the roster cannot be read")
 
-// Repair makes records agree with each other of which any are missing, or of an earlier day. What the others tell
-// is written again, as of an index; an account gets no password by that. The replicas that a box holds get
-// a space and a placement where they lack one. It returns the names of the accounts and spaces that were lost.
+// Repair makes the state consistent again after arbitrary records were lost or reverted to older
+// values. It rebuilds what can be derived from the remaining records, with index as the version. A
+// rebuilt account has no password. For each replica in held, which box holds, Repair creates a
+// space and a placement if they are missing.
+//
+// It returns the names of the accounts and spaces whose records were lost.
 func (m *StateMachine) Repair(tx kv.Writer, index uint64, box ident.BoxID, held map[ident.ShardID]ident.ReplicaID) (lost []string, err error) {
 	r := &repairTxn{txn: txn{View: m.View(tx), index: index}, box: box, heldReplicas: held}
 	r.meta = r.readMeta()
@@ -35,6 +38,7 @@ func (m *StateMachine) Repair(tx kv.Writer, index uint64, box ident.BoxID, held 
 	return slices.Compact(r.lostNames), r.Err()
 }
 
+// repairTxn holds the state of one call to Repair.
 type repairTxn struct {
 	txn
 	box          ident.BoxID
@@ -42,7 +46,7 @@ type repairTxn struct {
 	lostNames    []string
 }
 
-// nextRowNumber returns the number behind the last row of a table.
+// nextRowNumber returns the number that follows the last row of a table whose keys are numbers.
 func (r *repairTxn) nextRowNumber(table byte) uint64 {
 	for key := range r.r.ScanReverse([]byte{table}, nil) {
 		return binary.BigEndian.Uint64(key[1:]) + 1
@@ -50,7 +54,7 @@ func (r *repairTxn) nextRowNumber(table byte) uint64 {
 	return 0
 }
 
-// rebuildAccounts makes again those of which the name is left.
+// rebuildAccounts recreates the accounts that still have a row in the name index.
 func (r *repairTxn) rebuildAccounts() {
 	for key, id := range r.r.Scan([]byte{tableAccountNames}, nil) {
 		r.ensureAccount(ident.AccountID(id), string(key[1:]))
@@ -61,7 +65,7 @@ func (r *repairTxn) ensureAccount(id ident.AccountID, name string) {
 	if r.has(accountKey(id)) {
 		return
 	}
-	a := Account{ID: id, Name: name, SessionEpoch: r.index} // no session that was ended counts again
+	a := Account{ID: id, Name: name, SessionEpoch: r.index} // keeps logged-out sessions invalid
 	a.KeeperKey, _ = r.roster.KeeperKey(id)
 	if b := r.r.Get(spaceNameKey(name)); len(b) == 8 && !r.has(spaceKey(ident.ShardID(binary.BigEndian.Uint64(b)))) {
 		a.Space = ident.ShardID(binary.BigEndian.Uint64(b))
@@ -75,7 +79,8 @@ func (r *repairTxn) ensureAccount(id ident.AccountID, name string) {
 	r.lostNames = append(r.lostNames, name)
 }
 
-// rebuildSpaces makes again those that an account names or the box holds; where nothing tells whose, as its keeper's.
+// rebuildSpaces recreates the spaces that an account refers to or that the box holds. If the owner
+// is unknown, the box's keeper becomes the owner.
 func (r *repairTxn) rebuildSpaces() {
 	localBox, _ := r.roster.Box(r.box)
 	found := map[ident.ShardID]Space{}
@@ -98,7 +103,8 @@ func (r *repairTxn) rebuildSpaces() {
 	}
 }
 
-// rebuildOwners makes again the accounts of which only spaces are left, under the name of the oldest.
+// rebuildOwners recreates the accounts of which only spaces remain. Each account gets the name of
+// its oldest space.
 func (r *repairTxn) rebuildOwners() {
 	oldest := map[ident.AccountID]Space{}
 	for _, s := range r.Spaces() {
@@ -119,7 +125,8 @@ func (r *repairTxn) rebuildPlacements() {
 	}
 }
 
-// rebuildIndexes writes anew the tables by which records are found.
+// rebuildIndexes rebuilds the lookup tables for account names, space names, share links and
+// domains.
 func (r *repairTxn) rebuildIndexes() {
 	for _, table := range []byte{tableAccountNames, tableLinkHashes} {
 		for key := range r.r.Scan([]byte{table}, nil) {
@@ -128,7 +135,7 @@ func (r *repairTxn) rebuildIndexes() {
 	}
 	r.meta.AccountCount = 0
 	accounts := r.Accounts()
-	slices.SortStableFunc(accounts, func(a, b Account) int { return cmp.Compare(a.Created, b.Created) }) // a name is the latest's
+	slices.SortStableFunc(accounts, func(a, b Account) int { return cmp.Compare(a.Created, b.Created) }) // the newest account gets a shared name
 	for _, a := range accounts {
 		if !a.Removed {
 			r.putRaw(accountNameKey(a.Name), []byte(a.ID))
@@ -171,8 +178,9 @@ func (r *repairTxn) recount() {
 	}
 }
 
-// DataLossEvent is a row of the diary: a list was damaged beyond healing, and these files, or these accounts
-// and spaces, were lost by that. It is for the eyes of one account alone.
+// DataLossEvent is an event that reports that a catalog or the circle state was corrupted beyond
+// repair. It lists the files, or the accounts and spaces, that were lost as a result. Only one
+// account may see it.
 type DataLossEvent struct {
 	RenumberedFilesEvent
 	Space ident.ShardID
@@ -180,22 +188,22 @@ type DataLossEvent struct {
 
 const eventTypeDataLoss = "list-loss"
 
-// MaxDataLossPaths is how many paths such a row has at most.
+// MaxDataLossPaths is the maximum number of paths in a DataLossEvent.
 const MaxDataLossPaths = MaxRenumberedPaths - 1
 
-// ToEvent returns the row as it is stored.
+// ToEvent converts l to the form in which it is stored in the event log.
 func (l DataLossEvent) ToEvent() *Event {
 	e := l.RenumberedFilesEvent.ToEvent()
 	e.Type, e.Attrs["space"] = eventTypeDataLoss, l.Space.String()
 	return e
 }
 
-// AsDataLossEvent reads such a row; false for any other.
+// AsDataLossEvent decodes e as a DataLossEvent. It returns false for any other type of event.
 func (e Event) AsDataLossEvent() (l DataLossEvent, ok bool) {
 	if e.Type != eventTypeDataLoss {
 		return l, false
 	}
-	l.Space, _ = ident.ParseShardID(e.Attrs["space"]) // zero names none
+	l.Space, _ = ident.ParseShardID(e.Attrs["space"]) // on error the ID is zero, which means no space
 	l.RenumberedFilesEvent, ok = Event{Type: eventTypeRenumbered, Attrs: e.Attrs}.AsRenumberedFilesEvent()
 	return l, ok
 }

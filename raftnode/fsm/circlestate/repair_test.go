@@ -9,7 +9,8 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// Whichever record is lost, the keeper is found by name, with space and placement; only the roster cannot be spared.
+// Whichever single record is lost, Repair leaves the keeper reachable by name, with a space and a
+// placement. Only the loss of the roster is unrecoverable.
 func TestRepair_RecoversFromAnyMissingRecord(t *testing.T) {
 	c, members := newCircleWithMembers(t, 1)
 	m := members[0]

@@ -12,17 +12,17 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// rosterCache keeps a few verified rosters. Applied state, open batch and older views
-// are mostly the same chain or one change apart.
+// rosterCache caches a few verified rosters. The applied state, the open batch and older views
+// usually have the same chain, or chains that differ by one change.
 type rosterCache struct {
 	mu     sync.Mutex
-	states []*roster.State // guarded by mu; the last used first
+	states []*roster.State // guarded by mu; most recently used first
 }
 
 const rosterCacheSize = 4
 
-// load returns the roster of v, whose chain has length changes: the longest
-// remembered one that v's chain extends, and the rest verified now.
+// load returns the roster of v, whose chain consists of length changes. It starts from the longest
+// cached roster that v's chain extends and verifies only the remaining changes.
 func (m *rosterCache) load(v View, length uint64) (*roster.State, error) {
 	if length == 0 {
 		return nil, nil
@@ -62,7 +62,7 @@ func (m *rosterCache) longestCachedPrefix(v View, length uint64) (best *roster.S
 	return best
 }
 
-// appendToRoster puts a change at the end of the chain, if the roster's rules allow it.
+// appendToRoster appends a change to the roster chain if the roster's rules allow it.
 func (t *txn) appendToRoster(c roster.Change) ResultCode {
 	next, err := t.roster.Apply(c)
 	switch {
@@ -83,7 +83,7 @@ func (t *txn) appendToRoster(c roster.Change) ResultCode {
 	return Done
 }
 
-// logRosterEvents writes into the diary what a change changed.
+// logRosterEvents logs events for the effects of a roster change.
 func (t *txn) logRosterEvents(k roster.Kind, old, next *roster.State) {
 	if k == roster.KindCreateCircle {
 		t.logEvent(Event{Type: "circle-founded", Attrs: map[string]string{"name": next.Name()}})
@@ -113,7 +113,7 @@ func (t *txn) logRosterEvents(k roster.Kind, old, next *roster.State) {
 	}
 }
 
-// logGiftClaimed tells who keeps a box now that was a gift.
+// logGiftClaimed logs who has become the keeper of a box that was a gift.
 func (t *txn) logGiftClaimed(old, next *roster.State) {
 	for _, b := range next.Members() {
 		if was, _ := old.Box(b.ID); was.Keeper != b.Keeper || was.Gift != b.Gift {
@@ -170,7 +170,7 @@ func (f *CreateCircle) apply(t *txn) ResultCode {
 
 func (a *AdmitBox) apply(t *txn) ResultCode {
 	body, err := a.Change.AdmitBody()
-	if err != nil || body.Inviter != t.cmd.Proposer && (t.Level() < 2 || a.Account != nil) { // any box may bring a branch home
+	if err != nil || body.Inviter != t.cmd.Proposer && (t.Level() < 2 || a.Account != nil) { // any box may propose it when merging a branch
 		return Rejected
 	}
 	if code := t.admitSupportedLevel(body.Box, a.SupportedLevel); code != Done {
@@ -193,8 +193,8 @@ func (a *AdmitBox) apply(t *txn) ResultCode {
 	return t.admitReplica(body.Box)
 }
 
-// admitKeeper sees to it that the keeper's account, the new one or the one known,
-// is the one the joiner signed for.
+// admitKeeper checks that the keeper's account, whether new or existing, is the one that the
+// joining box signed for.
 func (t *txn) admitKeeper(a *AdmitBox, body roster.AdmitBody) ResultCode {
 	keeper := a.Account
 	if keeper == nil {
@@ -214,8 +214,8 @@ func (t *txn) admitKeeper(a *AdmitBox, body roster.AdmitBody) ResultCode {
 	return Done
 }
 
-// admitReplica gives a box its replica of the circle shard: a learner with an
-// unused ID, also when the box comes back and an old replica is still written down.
+// admitReplica gives a box a learner replica of the circle shard with an unused ID. It does so even
+// if the box is returning and its old replica is still in the placement.
 func (t *txn) admitReplica(box ident.BoxID) ResultCode {
 	p, ok := t.Placement(ident.CircleShard)
 	if !ok {
@@ -234,15 +234,15 @@ func (t *txn) admitReplica(box ident.BoxID) ResultCode {
 
 func (r *RosterChange) apply(t *txn) ResultCode {
 	if k := r.Change.Kind; k == roster.KindCreateCircle || k == roster.KindAdmit || k == roster.KindTakeover || k == roster.KindBreakaway || k == roster.KindMergeAdmit {
-		return Invalid // those bring an account or a replica along
+		return Invalid // these kinds also create an account or a replica
 	}
 	if r.Change.Kind == roster.KindInherit {
-		return Invalid // it waits as a petition
+		return Invalid // an inheritance must wait as a petition
 	}
 	return t.applyRosterChange(r.Change)
 }
 
-// applyRosterChange makes a change that has its signatures.
+// applyRosterChange applies a roster change that has all its signatures.
 func (t *txn) applyRosterChange(c roster.Change) ResultCode {
 	before := t.roster
 	if code := t.appendToRoster(c); code != Done {
@@ -263,7 +263,8 @@ func (t *txn) applyRosterChange(c roster.Change) ResultCode {
 	return t.applyKeeperChange(c)
 }
 
-// quorumRemains reports whether most of the circle shard's voters are active boxes, and none of some that go.
+// quorumRemains reports whether a majority of the circle shard's voters are active boxes that are
+// not among leaving.
 func (t *txn) quorumRemains(leaving ...ident.BoxID) bool {
 	p, _ := t.Placement(ident.CircleShard)
 	margin := 0
@@ -279,8 +280,9 @@ func (t *txn) quorumRemains(leaving ...ident.BoxID) bool {
 	return margin > 0
 }
 
-// levelTooLowCode is the refusal of what needs a higher level. A box of level 1 decodes a change of
-// any kind, and has its own words for one that it does not know.
+// levelTooLowCode returns the result code for a command that needs a higher format level. A box of
+// level 1 can decode a roster change of any kind and has its own codes for kinds that it does not
+// know, so those codes are used here too.
 func levelTooLowCode(act commandPayload) ResultCode {
 	switch act.(type) {
 	case *RosterChange:

@@ -11,8 +11,9 @@ import (
 	"redhen/provision/ident"
 )
 
-// Stories of sharing are steps with commas between them. People are the letters a to f; rights and audiences are
-// their numbers. A step is about the album unless it begins with another space, and is Done unless it ends in "=code".
+// A sharing scenario is a comma-separated list of steps. Users are the letters a to f, and
+// permissions and audiences are written as their numeric values. A step applies to the album unless
+// it starts with the name of another space. It must result in Done unless it ends in "=code".
 
 const (
 	personalSpaceID ident.ShardID = 'a'
@@ -25,7 +26,7 @@ const (
 
 func accountIDOf(letter string) ident.AccountID { return ident.AccountID(strings.Repeat(letter, 16)) }
 
-// newSharingCircle returns a circle of level 2 after the story sharing.
+// newSharingCircle returns a circle of level 2 after running baseSharingScenario.
 func newSharingCircle(t *testing.T) (*testCircle, testMember) {
 	c, m := newCircleWithMembers(t, 1)
 	c.setSupportedLevel(2, m...)
@@ -41,6 +42,7 @@ func cutSpacePrefix(step string) (ident.ShardID, string) {
 	return albumID, step
 }
 
+// runScenario applies the steps of a scenario and checks the result code of each.
 func (c *testCircle) runScenario(scenario string) {
 	c.t.Helper()
 	by := newTestMember(c.t, 1)
@@ -104,7 +106,7 @@ func (c *testCircle) stepCommand(by testMember, id ident.ShardID, w []string) Co
 	return Command{}
 }
 
-// describeSpace is a space in the words of stories, its owner first.
+// describeSpace describes a space in the notation of the scenarios, starting with its owner.
 func (c *testCircle) describeSpace(id ident.ShardID) string {
 	s, ok := c.view().Space(id)
 	if !ok {

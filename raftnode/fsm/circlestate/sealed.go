@@ -8,36 +8,37 @@ import (
 	"redhen/provision/ident"
 )
 
-// What the circle keeps sealed: settings of its public name, certificates and their
-// keys. The directory sees names, sizes and times, never what is in them; who can
-// open them is appliance/account/vault's matter.
+// Limits on sealed values and leases. Sealed values include the settings of the circle's public
+// name, and certificates with their keys. The state machine sees their names, sizes and times, but
+// never their contents. Package appliance/account/vault determines who can decrypt them.
 const (
-	MaxSealedValues    = 1024     // values kept
-	MaxSealedTotalSize = 4 << 20  // of all values
-	MaxSealedValueSize = 64 << 10 // of one
-	MaxLeases          = 256      // held at once
+	MaxSealedValues    = 1024     // number of values
+	MaxSealedTotalSize = 4 << 20  // total size of all values
+	MaxSealedValueSize = 64 << 10 // size of one value
+	MaxLeases          = 256      // held at the same time
 	MaxLeaseDuration   = 10 * 60 * 1000
 
 	maxSealedNameLen = 255
 )
 
-// SealedValue is one value.
+// SealedValue is a stored value whose content is opaque to the state machine.
 type SealedValue struct {
 	Value []byte `cbor:"1,keyasint,omitempty"`
-	// Time is when it was put, Unix milliseconds by the putter's clock.
+	// Time is when the value was written, in Unix milliseconds by the writer's clock.
 	Time int64 `cbor:"2,keyasint,omitempty"`
-	// Version is the log index of the last change: the If of the next one.
+	// Version is the log index of the last change. A conditional update must pass it as IfVersion.
 	Version uint64 `cbor:"3,keyasint,omitempty"`
 }
 
-// Lease is a lock that ends by itself.
+// Lease is a lock that expires automatically.
 type Lease struct {
 	Holder    [16]byte `cbor:"1,keyasint"`
 	ExpiresAt int64    `cbor:"2,keyasint"` // Unix milliseconds
 }
 
-// PutSealed puts a value under a name: parts of a–z, 0–9 and some signs, with
-// slashes between them. With Only, the version there must be If; zero: there is none.
+// PutSealed stores a value under a name. The name consists of slash-separated parts made of
+// letters, digits and a few symbols. If Conditional is set, the stored version must equal
+// IfVersion, where zero means that the value must not exist.
 type PutSealed struct {
 	Name        string `cbor:"1,keyasint"`
 	Value       []byte `cbor:"2,keyasint"`
@@ -45,25 +46,25 @@ type PutSealed struct {
 	IfVersion   uint64 `cbor:"4,keyasint,omitempty"`
 }
 
-// DropSealed removes the value of that name, and all below it. It is no error when
-// there is none.
+// DropSealed deletes the value with the given name and all values below that name. It is not an
+// error if there are none.
 type DropSealed struct {
 	Name string `cbor:"1,keyasint"`
 }
 
-// TakeLease takes a lease, or makes one's own longer, when nobody else holds it at
-// the time of the command. For is in milliseconds; zero gives it back. The clocks of
-// the boxes decide: one that is ahead takes a lease earlier by so much.
+// TakeLease acquires a lease or extends the caller's own, unless another holder has it at the time
+// of the command. Duration is in milliseconds, and zero releases the lease. Expiry is judged by the
+// clocks of the boxes, so a box whose clock is ahead can take a lease that much earlier.
 type TakeLease struct {
 	Name     string   `cbor:"1,keyasint"`
 	Holder   [16]byte `cbor:"2,keyasint"`
 	Duration int64    `cbor:"3,keyasint,omitempty"`
 }
 
-// LeaseHeld: another holds the lease.
+// LeaseHeld means that another holder has the lease.
 const LeaseHeld ResultCode = "leased"
 
-// sealedTotals counts what the table holds.
+// sealedTotals holds the number and total size of the sealed values, and the number of leases.
 type sealedTotals struct {
 	Values int   `cbor:"1,keyasint,omitempty"`
 	Bytes  int64 `cbor:"2,keyasint,omitempty"`
@@ -75,7 +76,8 @@ func leaseKey(name string) []byte  { return textKey(tableLeases, name) }
 
 var errInvalidSealedName = errors.New("a name of a sealed value has 1 to 255 of a–z, 0–9, dot, dash, underscore, @ and slash")
 
-// CheckSealedName wants parts that are not empty, "." or "..", with slashes between them.
+// CheckSealedName returns an error unless s is a valid name for a sealed value: slash-separated
+// parts, none of which is empty, "." or "..".
 func CheckSealedName(s string) error {
 	if s == "" || len(s) > maxSealedNameLen || strings.Trim(s, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_@/") != "" {
 		return errInvalidSealedName
@@ -104,18 +106,19 @@ func (l *TakeLease) check() error {
 	return CheckSealedName(l.Name)
 }
 
-// AccountSealedPrefix is the name below which an account's sealed values lie, such as where to tell
-// them of trouble. From level 2 on they go when the account is removed.
+// AccountSealedPrefix returns the prefix of an account's sealed values, such as the address to
+// which its alerts are sent. From level 2 on, those values are deleted when the account is removed.
 func AccountSealedPrefix(id ident.AccountID) string { return "value/account/" + string(id) }
 
-// SealedValue returns the value of that name.
+// SealedValue returns the sealed value with the given name.
 func (v View) SealedValue(name string) (SealedValue, bool) {
 	var s SealedValue
 	ok := v.get(sealedKey(name), &s)
 	return s, ok
 }
 
-// SealedNames returns the names below a prefix of whole parts, all for "", in order.
+// SealedNames returns, in sorted order, the names below a prefix that consists of whole parts. An
+// empty prefix selects all names.
 func (v View) SealedNames(below string) (names []string) {
 	prefix := []byte{tableSealedValues}
 	if below != "" {
@@ -127,7 +130,7 @@ func (v View) SealedNames(below string) (names []string) {
 	return names
 }
 
-// Lease returns who holds a lease, or held it last.
+// Lease returns the lease with the given name, which may have expired.
 func (v View) Lease(name string) (Lease, bool) {
 	var l Lease
 	ok := v.get(leaseKey(name), &l)
@@ -201,7 +204,7 @@ func (l *TakeLease) apply(t *txn) ResultCode {
 	return Done
 }
 
-// dropExpiredLeases removes the leases that nobody holds any more, and returns how many.
+// dropExpiredLeases deletes the expired leases and returns how many there were.
 func (t *txn) dropExpiredLeases() (n int) {
 	for name, l := range scanTable[Lease](t.View, tableLeases) {
 		if l.ExpiresAt <= t.cmd.Time {

@@ -41,7 +41,8 @@ func TestPutSealed_ChecksVersion(t *testing.T) {
 	c.applyExpect(Done, m[0], Command{PutSealed: &PutSealed{Name: "ring/1", Value: []byte("b"), Conditional: true, IfVersion: seen}})
 }
 
-// The room is counted, given back, and has an end.
+// The space for sealed values is limited. It is accounted for on every write and freed when values
+// shrink or are deleted.
 func TestPutSealed_EnforcesTotalLimits(t *testing.T) {
 	c, m := newCircleWithMembers(t, 1)
 	large := strings.Repeat("x", MaxSealedValueSize)
@@ -67,16 +68,16 @@ func TestTakeLease_AcquireExtendAndExpire(t *testing.T) {
 	c.applyExpect(Done, m[0], take("a", 1, 1000))
 	c.applyExpect(LeaseHeld, m[0], take("a", 2, 1000))
 	c.applyExpect(LeaseHeld, m[0], take("a", 2, 0))
-	c.applyExpect(Done, m[0], take("a", 1, 1000)) // longer
+	c.applyExpect(Done, m[0], take("a", 1, 1000)) // extends the lease
 	c.applyExpect(Done, m[0], take("a", 1, 0))
 	c.applyExpect(Done, m[0], take("a", 2, 1000))
 	c.now += 1000
-	c.applyExpect(Done, m[0], take("a", 1, 1000)) // it had ended
+	c.applyExpect(Done, m[0], take("a", 1, 1000)) // the other holder's lease has expired
 	for i := range MaxLeases - 1 {
 		c.applyExpect(Done, m[0], take(fmt.Sprintf("b%d", i), 1, MaxLeaseDuration))
 	}
 	c.applyExpect(LimitReached, m[0], take("d", 1, 1))
-	c.now += 2000 // that of a has ended
+	c.now += 2000 // lease "a" expires
 	c.applyExpect(Done, m[0], take("d", 1, 1))
 	if _, ok := c.view().Lease("a"); ok {
 		t.Error("a lease that ended was kept although room was needed")
@@ -110,8 +111,8 @@ func TestCommand_EnforcesSealedAndPasskeyLimits(t *testing.T) {
 	}
 }
 
-// A passkey survives a change of the account that did not know of it, and ends with
-// the account.
+// A passkey survives an account update that was prepared before the passkey was added, and is
+// deleted with the account.
 func TestPasskey_SurvivesUpdateAndEndsWithAccount(t *testing.T) {
 	c, m := newCircleWithMembers(t, 1)
 	id := m[0].account

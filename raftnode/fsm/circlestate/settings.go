@@ -37,9 +37,9 @@ func (s *SetBoxSettings) apply(t *txn) ResultCode {
 	return Done
 }
 
-// IsOtherBoxUpdating reports whether some other box than this is in the middle of an update
-// at a time, in milliseconds. What is farther ahead than MaxUpdateDuration was said by a clock
-// that was wrong.
+// IsOtherBoxUpdating reports whether a box other than except is in the middle of an update at the
+// given time, in Unix milliseconds. A deadline that is more than MaxUpdateDuration ahead came from
+// a wrong clock and is ignored.
 func (v View) IsOtherBoxUpdating(except ident.BoxID, at int64) bool {
 	for _, b := range v.Roster().Members() {
 		if left := v.BoxSettings(b.ID).UpdatingUntil - at; b.ID != except && left > 0 && left <= MaxUpdateDuration {
@@ -49,7 +49,8 @@ func (v View) IsOtherBoxUpdating(except ident.BoxID, at int64) bool {
 	return false
 }
 
-// raiseLevel raises the format level to what every active box has said it reads.
+// raiseLevel raises the circle's format level to the highest level that all active boxes have
+// reported to support.
 func (t *txn) raiseLevel(proposerLevel uint64) {
 	level := proposerLevel
 	for _, b := range t.roster.Members() {

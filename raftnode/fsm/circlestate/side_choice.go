@@ -7,61 +7,67 @@ import (
 	"redhen/provision/ident"
 )
 
-// LeaveGracePeriod is for how many milliseconds a side keeps the account and the files of a person who chose the other one.
+// LeaveGracePeriod is how long, in milliseconds, one side of a circle split keeps the account and
+// files of a user who chose the other side.
 const LeaveGracePeriod = 30 * 24 * 60 * 60 * 1000
 
-// MaxLeaveTimerStep bounds one step of that wait, in milliseconds.
+// MaxLeaveTimerStep limits how far one AdvanceLeaveTimer command advances the grace period, in
+// milliseconds.
 const MaxLeaveTimerStep = 24 * 60 * 60 * 1000
 
-// StayOption says with which side a person stays after a parting, as this side sees it. The numbers are stored.
+// StayOption says with which side a user stays after a circle split, from the point of view of this
+// side. The numeric values are stored.
 type StayOption uint8
 
-// The choices.
+// The possible choices.
 const (
 	StayOnBothSides StayOption = iota + 1
 	StayOnThisSide
 	StayOnOtherSide
 )
 
-// SideChoice is what a person chose.
+// SideChoice records which side a user chose after a circle split.
 type SideChoice struct {
 	Account  ident.AccountID `cbor:"1,keyasint"`
 	SplitRev uint64          `cbor:"2,keyasint"` // CircleSplit.Rev
 	Stay     StayOption      `cbor:"3,keyasint"`
-	// ChosenAt orders the choices of one person, at whichever side they were made; about Unix milliseconds.
+	// ChosenAt orders the choices of one user, on whichever side they were made. It is
+	// approximately a time in Unix milliseconds.
 	ChosenAt int64 `cbor:"4,keyasint"`
-	// Signature is their signature, by which the other side believes that they leave it.
+	// Signature is the user's signature, which proves to the other side that the user is leaving
+	// it.
 	Signature []byte `cbor:"5,keyasint,omitempty"`
-	// OtherSideNotified says that the other side has it, too.
+	// OtherSideNotified reports that the other side has received the choice too.
 	OtherSideNotified bool `cbor:"6,keyasint,omitempty"`
-	// Elapsed is how many milliseconds of LeaveGracePeriod have passed; set by Apply.
+	// Elapsed is how many milliseconds of LeaveGracePeriod have passed. Apply sets it.
 	Elapsed int64  `cbor:"7,keyasint,omitempty"`
 	Version uint64 `cbor:"8,keyasint,omitempty"`
 }
 
-// ChooseSide notes a choice, unless a later one is known. Nobody leaves the side on which they keep a box, or the
-// only one that got their files.
+// ChooseSide records a user's choice, unless a later choice is already known. A user cannot leave a
+// side on which they keep a box, or the only side that has their files.
 type ChooseSide struct {
 	Choice SideChoice `cbor:"1,keyasint"`
 }
 
-// AdvanceLeaveTimer says that so many more milliseconds have passed, by the running time of the box that leads, for the Side
-// whose Version is If: no wrong clock shortens the days in which a person can undo it. After LeaveGracePeriod the account
-// is removed, with all its spaces that have no heir.
+// AdvanceLeaveTimer reports that Elapsed more milliseconds have passed for the SideChoice whose
+// Version equals IfVersion. The leader measures them in its own running time, so that a wrong clock
+// cannot shorten the period in which the user can undo the choice. After LeaveGracePeriod, the
+// account is removed together with all its spaces that have no heir.
 type AdvanceLeaveTimer struct {
 	Account   ident.AccountID `cbor:"1,keyasint"`
 	IfVersion uint64          `cbor:"2,keyasint"`
 	Elapsed   int64           `cbor:"3,keyasint"`
 }
 
-// SideChoice returns what a person chose last.
+// SideChoice returns a user's latest choice.
 func (v View) SideChoice(id ident.AccountID) (SideChoice, bool) {
 	var s SideChoice
 	ok := v.get(sideChoiceKey(id), &s)
 	return s, ok
 }
 
-// SideChoices returns all choices, ordered by account.
+// SideChoices returns the choices of all users, ordered by account.
 func (v View) SideChoices() []SideChoice { return allRecords[SideChoice](v, tableSideChoices) }
 
 func sideChoiceKey(id ident.AccountID) []byte { return textKey(tableSideChoices, string(id)) }
@@ -123,7 +129,8 @@ func (w *AdvanceLeaveTimer) apply(t *txn) ResultCode {
 	return Done
 }
 
-// dropSpacesOf removes the spaces that a person leaves to nobody. One that the other side never got is only ended.
+// dropSpacesOf purges the spaces of a leaving user that have no heir. A space that the other side
+// never received is only soft-deleted.
 func (t *txn) dropSpacesOf(a Account, splitRev uint64) {
 	var p CircleSplit
 	t.get(numberKey(tableCircleSplits, splitRev), &p)

@@ -8,29 +8,31 @@ import (
 	"redhen/provision/ident"
 )
 
-// MaxDomainsPerSite is how many domains of its own a site may have.
+// MaxDomainsPerSite is the maximum number of custom domains of one site.
 const MaxDomainsPerSite = 8
 
-// Audience says who sees a site. Each includes those before it.
+// Audience says who can view a site. Each audience includes the preceding ones.
 type Audience uint8
 
-// The audiences. Their numbers are stored.
+// The audiences. Their numeric values are stored.
 const (
 	AudienceMembers Audience = iota
 	AudienceCircle
-	AudienceLinkHolders // whoever has a Link into the space
+	AudienceLinkHolders // anyone who has a share link to the space
 	AudiencePublic
 )
 
-// Site makes a space a website. Its makers are those who care for the space.
+// Site holds the settings that make a space a website. Its editors are the users who have
+// PermissionManage in the space.
 type Site struct {
 	Audience Audience `cbor:"1,keyasint,omitempty"`
-	// Domains follow CheckDomain; no two sites have the same.
+	// Domains must each satisfy CheckDomain. No two sites have the same domain.
 	Domains []string `cbor:"2,keyasint,omitempty"`
 }
 
-// SetSite replaces the Site of the space whose Version is If. A space that is nobody's
-// own, and whose name follows CheckSiteName, becomes a site by it, for good.
+// SetSite replaces the Site of the space whose Version equals IfVersion. It permanently turns a
+// space into a site, provided that the space is not a personal space and its name satisfies
+// CheckSiteName.
 type SetSite struct {
 	Space         ident.ShardID  `cbor:"1,keyasint"`
 	IfVersion     uint64         `cbor:"2,keyasint"`
@@ -38,7 +40,7 @@ type SetSite struct {
 	BranchHistory *BranchHistory `cbor:"4,keyasint,omitempty"`
 }
 
-// SiteByDomain returns the site that has a domain, also an ended one.
+// SiteByDomain returns the site that has the given domain, even if the site is soft-deleted.
 func (v View) SiteByDomain(domain string) (Space, bool) {
 	var id ident.ShardID
 	if !v.get(domainKey(domain), &id) {
@@ -49,7 +51,8 @@ func (v View) SiteByDomain(domain string) (Space, bool) {
 
 func domainKey(domain string) []byte { return textKey(tableDomains, domain) }
 
-// CheckSiteName wants a name of a space that can stand in front of the circle's domain.
+// CheckSiteName returns an error unless s is a space name that can be used as a subdomain of the
+// circle's domain.
 func CheckSiteName(s string) error {
 	if !isDNSLabel(s) || slices.Contains([]string{"www", "mail", "ns", "relay"}, s) {
 		return fmt.Errorf("%.32q is no name for a site", s)
@@ -57,8 +60,8 @@ func CheckSiteName(s string) error {
 	return CheckName(s)
 }
 
-// CheckDomain wants a host name (RFC 1123) of two labels or more in its one spelling:
-// lower-case ASCII, and no dot at its end.
+// CheckDomain returns an error unless s is a host name (RFC 1123) of at least two labels in
+// canonical form: lower-case ASCII without a trailing dot.
 func CheckDomain(s string) error {
 	labels := strings.Split(s, ".")
 	numeric := strings.Trim(labels[len(labels)-1], "0123456789") == ""
@@ -113,7 +116,7 @@ func (c *SetSite) apply(t *txn) ResultCode {
 	return t.registerSite(s, c.BranchHistory)
 }
 
-// registerSite gives a site its domains.
+// registerSite validates the name of a site and registers its domains.
 func (t *txn) registerSite(s Space, b *BranchHistory) ResultCode {
 	if CheckSiteName(s.Name) != nil {
 		return Invalid

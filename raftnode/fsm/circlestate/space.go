@@ -7,8 +7,8 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// createSpace makes a space and its first placement. The caller has seen to it that
-// the owner exists, or makes it in the same command.
+// createSpace creates a space and its first placement. The caller must have checked that the owner
+// exists, or must create the owner in the same command.
 func (t *txn) createSpace(n SpaceSpec) ResultCode {
 	s := n.Space
 	switch {
@@ -96,7 +96,7 @@ func (s *SetPlacement) apply(t *txn) ResultCode {
 	for _, r := range s.Replicas {
 		switch {
 		case existing[placement.Replica{ID: r.ID, Box: r.Box}]:
-		case r.ID < old.NextReplicaID: // Invariant: a replica ID never names another replica.
+		case r.ID < old.NextReplicaID: // Invariant: a replica ID is never reused.
 			return Invalid
 		case !t.isActiveBox(r.Box):
 			return InactiveBox

@@ -6,26 +6,28 @@ import (
 	"redhen/provision/ident"
 )
 
-// SoftDeleteSpace hides a space, or with Undo shows it again as it was. It keeps its name, its
-// members and its copies. An account's own space ends only after the account.
+// SoftDeleteSpace hides a space or, if Undo is set, restores it unchanged. A soft-deleted space
+// keeps its name, members and replicas. A personal space can be soft-deleted only after its account
+// has been removed.
 type SoftDeleteSpace struct {
 	Space         ident.ShardID  `cbor:"1,keyasint"`
 	Undo          bool           `cbor:"2,keyasint,omitempty"`
 	BranchHistory *BranchHistory `cbor:"3,keyasint,omitempty"`
 }
 
-// PurgeSpace removes for good the ended space whose Version is If, with its links and its
-// placement. Its name and its domains are free again; its ID never is.
+// PurgeSpace permanently deletes the soft-deleted space whose Version equals IfVersion, together
+// with its share links and placement. Its name and domains become available again, but its ID is
+// never reused.
 type PurgeSpace struct {
 	Space     ident.ShardID `cbor:"1,keyasint"`
 	IfVersion uint64        `cbor:"2,keyasint"`
 }
 
-// IsSpacePurged reports whether a space was removed for good. One that is only unknown was not:
-// this box may be behind, or a branch may still bring it.
+// IsSpacePurged reports whether a space was permanently deleted. It returns false for a space that
+// is merely unknown, because this box may be lagging or a branch merge may still add the space.
 func (v View) IsSpacePurged(id ident.ShardID) bool { return v.has(purgedSpaceKey(id)) }
 
-// PurgedSpaces returns all that were removed for good, in order.
+// PurgedSpaces returns the IDs of all permanently deleted spaces, in ascending order.
 func (v View) PurgedSpaces() []ident.ShardID { return allRecords[ident.ShardID](v, tablePurgedSpaces) }
 
 func purgedSpaceKey(id ident.ShardID) []byte       { return numberKey(tablePurgedSpaces, uint64(id)) }
@@ -69,7 +71,7 @@ func (t *txn) purgeSpace(s Space) {
 		t.dropLink(s.ID, l.Hash)
 	}
 	for key := range t.r.Scan(numberKey(tableChangeHistories, uint64(s.ID)), nil) {
-		if !bytes.Equal(key, softDeleteHistoryKey(s.ID)) { // by that one a branch tells of the end
+		if !bytes.Equal(key, softDeleteHistoryKey(s.ID)) { // a branch merge needs this history to carry over the deletion
 			t.delete(bytes.Clone(key))
 		}
 	}

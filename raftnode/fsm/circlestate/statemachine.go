@@ -1,7 +1,29 @@
-// Package circlestate is the state machine of the circle shard: the roster, the
-// accounts, the spaces and where their replicas are, who shares them, what keepers
-// decided about their boxes, invites, petitions and the diary. Apply is pure: no
-// clock, no randomness, nothing but the command and the stored state.
+// Package circlestate is the replicated state machine of the circle shard, the Raft group of which
+// every box has a replica. The state holds the roster, the accounts, the spaces with their
+// placements and sharing settings, the settings that keepers chose for their boxes, invites,
+// petitions and the event log.
+//
+// [StateMachine.Apply] is deterministic. It uses no clock and no randomness, only the command and
+// the stored state.
+//
+// # Terms
+//
+//   - A space is a tree of files: a user's personal files, an album or a site. Each space is a
+//     shard, which is a Raft group with its data. A replica is one box's copy of a shard.
+//   - The roster is the chain of signed changes that says which boxes belong to the circle. A
+//     petition is a roster change that is waiting for more signatures.
+//   - A placement lists the boxes that should hold the replicas of a shard.
+//   - An era is a period of a shard's history. When most voters are lost for good, one remaining
+//     replica begins the next era as the only voter. For the circle shard this is called a
+//     takeover.
+//   - A branch is a copy of the state whose history has diverged from the history that continues.
+//     [BranchCommands] merges it back.
+//   - A gift is a box that was set up for a user who has not yet become its keeper.
+//   - A ticket is an invitation to join a circle, encoded as text.
+//   - A sealed value is a named value that its writer has usually encrypted. A lease is a lock that
+//     expires.
+//   - The format level is the version of the stored and transmitted formats that all boxes of the
+//     circle support.
 package circlestate
 
 import (
@@ -13,31 +35,34 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// ErrUnknownCommand says that a command is of no kind this program knows, so that the
-// shard must stop rather than skip it.
+// ErrUnknownCommand means that a command is of a kind that this program does not know. The shard
+// must stop instead of skipping the command.
 var ErrUnknownCommand = errors.New("directory: command of an unknown kind")
 
-// ErrCorruptRecord says that a stored record cannot be read.
+// ErrCorruptRecord means that a stored record cannot be decoded.
 var ErrCorruptRecord = errors.New("directory: damaged record")
 
-// ErrMalformedCommand says that a command is not encoded, since a value in it is out of bounds.
+// ErrMalformedCommand means that a command cannot be encoded because one of its values is out of
+// bounds.
 var ErrMalformedCommand = errors.New("directory: no possible command")
 
-// StateMachine applies commands and gives views. It remembers rosters that it has
-// verified, so that a chain is verified once and not at every look; it holds
-// nothing else. The zero value is ready; it is safe for concurrent use.
+// StateMachine applies commands and creates views. Its only state is a cache of verified rosters,
+// so that a roster chain is verified once instead of on every read. The zero value is ready to use.
+// It is safe for concurrent use.
 type StateMachine struct{ rosters rosterCache }
 
-// View returns what can be asked of the state in r. It is for one goroutine and
-// holds as long as r does.
+// View returns a view of the state in r. The view must be used by only one goroutine, and is valid
+// as long as r is.
 func (m *StateMachine) View(r kv.Reader) View {
 	return View{r: r, rosters: &m.rosters, firstErr: new(error)}
 }
 
-// Apply executes one command that stands at index in the log. A refused command
-// changes nothing but the memory of its ID: Outcome says why. A command whose ID
-// was seen among the last MaxRememberedCommands gets the outcome it had then. An error means
-// a damaged state or a command from a newer program; the shard must stop.
+// Apply executes the command at the given log index. A rejected command changes nothing except that
+// its ID is remembered; the Outcome gives the reason. A command whose ID is among the last
+// MaxRememberedCommands gets its original outcome again.
+//
+// An error means that the state is corrupt or that the command comes from a newer program. The
+// shard must then stop.
 func (m *StateMachine) Apply(tx kv.Writer, index uint64, c Command) (Outcome, error) {
 	act, err := c.payload()
 	if err != nil {
@@ -62,8 +87,8 @@ func (m *StateMachine) Apply(tx kv.Writer, index uint64, c Command) (Outcome, er
 	return out, nil
 }
 
-// txn is one command on its way. Its writes wait until the command is known to
-// succeed; reads see the state before it.
+// txn holds the state of one command while it is being applied. Its writes are buffered until the
+// command is known to succeed, so reads see the state from before the command.
 type txn struct {
 	View
 	cmd    Command
@@ -76,7 +101,7 @@ type txn struct {
 	missingSignatures int
 }
 
-type pendingWrite struct{ key, value []byte } // value nil = delete
+type pendingWrite struct{ key, value []byte } // a nil value deletes the key
 
 func (t *txn) execute(act commandPayload) ResultCode {
 	if t.cmd.check() != nil {
@@ -116,14 +141,15 @@ func (t *txn) commit(tx kv.Writer) {
 	}
 }
 
-// previousOutcome returns the outcome of a command that was applied before.
+// previousOutcome returns the outcome of a command that was already applied.
 func (t *txn) previousOutcome(id [16]byte) (Outcome, bool) {
 	var r outcomeRow
 	ok := t.get(outcomeKey(id), &r)
 	return r.Outcome, ok
 }
 
-// storeOutcome keeps the outcome and forgets the one MaxRememberedCommands before it.
+// storeOutcome stores the command's outcome and deletes the outcome that is MaxRememberedCommands
+// older.
 func (t *txn) storeOutcome(out Outcome) {
 	n := t.meta.NextCommand
 	t.meta.NextCommand++
@@ -139,7 +165,7 @@ func (t *txn) storeOutcome(out Outcome) {
 	t.delete(old)
 }
 
-// logEvent writes one row into the diary and drops the one MaxEvents before it.
+// logEvent appends an event to the event log and deletes the event that is MaxEvents older.
 func (t *txn) logEvent(e Event) {
 	n := t.meta.NextEvent
 	t.meta.NextEvent++

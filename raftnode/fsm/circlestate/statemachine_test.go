@@ -66,7 +66,7 @@ func TestCreateCircle_RejectsInconsistentCommand(t *testing.T) {
 		}
 	}
 	c := newEmptyCircle(t)
-	c.applyExpect(Rejected, b, createCircleCommand(a)) // another box proposes it
+	c.applyExpect(Rejected, b, createCircleCommand(a)) // proposed by a different box
 }
 
 func TestAdmitBox_AssignsCircleReplica(t *testing.T) {
@@ -95,7 +95,7 @@ func TestAdmitBox_IsAtomic(t *testing.T) {
 	taken := newTestMember(t, 3)
 	taken.name = "hen2"
 	cmd := c.admitCommand(m[0], taken)
-	cmd.AdmitBox.Change = c.admissionChange(m[0], newTestMember(t, 3)) // box names differ: only the account clashes
+	cmd.AdmitBox.Change = c.admissionChange(m[0], newTestMember(t, 3)) // the box names differ, so only the account name collides
 	before := c.view()
 	changes, events := before.Roster().Len(), len(before.Events(100))
 	c.applyExpect(NameTaken, m[0], cmd)
@@ -113,7 +113,7 @@ func TestAdmitBox_RequiresSignedKeeperAccount(t *testing.T) {
 	stranger.AdmitBox.Account.KeeperKey = unrelatedPublicKey()
 	c.applyExpect(Rejected, m[0], stranger)
 	c.applyExpect(NotFound, m[0], Command{AdmitBox: &AdmitBox{Change: c.admissionChange(m[0], joiner)}})
-	c.applyExpect(Rejected, m[1], c.admitCommand(m[0], joiner)) // proposed by another than the inviter
+	c.applyExpect(Rejected, m[1], c.admitCommand(m[0], joiner)) // proposed by a box other than the inviter
 	second := newTestMember(t, 4)                               // hen2's second box, in a house of its own
 	second.account, second.keeper = m[1].account, m[1].keeper
 	c.applyExpect(Done, m[0], Command{AdmitBox: &AdmitBox{Change: c.admissionChange(m[0], second)}})
@@ -122,8 +122,8 @@ func TestAdmitBox_RequiresSignedKeeperAccount(t *testing.T) {
 	c.applyExpect(Rejected, m[0], Command{AdmitBox: &AdmitBox{Change: c.admissionChange(m[0], forged)}})
 }
 
-// A stolen box admits nobody, not by an admission that it signed before, nor with one that
-// another box proposes; nor is it admitted again.
+// A stolen box cannot admit other boxes, not even with an admission that it signed before the theft
+// or that another box proposes. It cannot be readmitted either.
 func TestAdmitBox_RejectsStolenInviterOrJoiner(t *testing.T) {
 	c, m := newCircleWithMembers(t, 3)
 	early := c.admitCommand(m[2], newTestMember(t, 4))
@@ -186,7 +186,7 @@ func TestApply_DeduplicatesCommands(t *testing.T) {
 	refused := Command{ID: [16]byte{8}, RemoveAccount: &RemoveAccount{ID: m[0].account, IfVersion: 99}}
 	c.applyExpect(VersionConflict, m[0], refused)
 	refused.RemoveAccount.IfVersion = 1
-	c.applyExpect(VersionConflict, m[0], refused) // a refusal uses the ID up too
+	c.applyExpect(VersionConflict, m[0], refused) // a rejection also uses up the ID
 }
 
 func TestApply_LimitsRememberedCommandsAndEvents(t *testing.T) {
@@ -217,8 +217,8 @@ func TestApply_LimitsRememberedCommandsAndEvents(t *testing.T) {
 	}
 }
 
-// Batches of any size, a store on disk, and another program's empty memory of
-// rosters give the same bytes.
+// The same commands produce identical states regardless of batch size, of whether the store is in
+// memory or on disk, and of whether the roster cache is empty.
 func TestApply_IsDeterministic(t *testing.T) {
 	var log []Command
 	c, m := newCircleWithMembers(t, 3)

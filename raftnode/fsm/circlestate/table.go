@@ -8,8 +8,8 @@ import (
 	"redhen/provision/wire"
 )
 
-// The tables of the circle shard by the first byte of their keys (0x40–0x7f are
-// the directory's). Numbers in keys are big-endian, so that they sort.
+// The tables of the circle shard, identified by the first byte of their keys. The range 0x40–0x7f
+// is reserved for the circle state. Numbers in keys are big-endian, so that they sort numerically.
 const (
 	tableMeta         = 0x40
 	tableRoster       = 0x41 // position → rosterRow
@@ -20,53 +20,54 @@ const (
 	tablePlacements   = 0x46 // shard → Placement
 	tableBoxSettings  = 0x47 // box ID → BoxSettings
 	tableInvites      = 0x48 // hash → Invite
-	tablePetitions    = 0x49 // SHA-256 of the change's body → Petition
-	tableEvents       = 0x4a // number → Entry
-	tableOutcomes     = 0x4b // command ID → remembered
-	tableCommandOrder = 0x4c // number → command ID
-	tableSealedValues = 0x58 // name → Sealed
+	tablePetitions    = 0x49 // SHA-256 of the change's kind and body → Petition
+	tableEvents       = 0x4a // sequence number → Event
+	tableOutcomes     = 0x4b // command ID → outcomeRow
+	tableCommandOrder = 0x4c // sequence number → command ID
+	tableSealedValues = 0x58 // name → SealedValue
 	tableLeases       = 0x59 // name → Lease
 	tableSealedTotals = 0x5a // sealedTotals
 
-	// From level 2 on.
+	// The following tables exist from level 2 on.
 	tablePendingKeys     = 0x57 // account ID → PendingKeeperKey
-	tableLinks           = 0x4d // shard, hash → Link
+	tableLinks           = 0x4d // shard, hash → ShareLink
 	tableLinkHashes      = 0x4e // hash → shard
 	tableDomains         = 0x4f // domain → shard
-	tableChangeHistories = 0x50 // shard, matter → Trail
+	tableChangeHistories = 0x50 // shard, setting → ChangeHistory
 	tablePurgedSpaces    = 0x51 // shard → shard
-	tableCircleSplits    = 0x60 // number of the change → Parting
-	tableSideChoices     = 0x61 // account ID → Side
-	tablePendingMerge    = 0x70 // Engagement
-	tableCompletedMerges = 0x71 // number → Marriage
+	tableCircleSplits    = 0x60 // number of the roster change → CircleSplit
+	tableSideChoices     = 0x61 // account ID → SideChoice
+	tablePendingMerge    = 0x70 // PendingMerge
+	tableCompletedMerges = 0x71 // sequence number → CompletedMerge
 
-	// From level 3 on.
-	tableCredentialOrigins = 0x72 // kind, account ID, ID → Origin
+	// The following table exists from level 3 on.
+	tableCredentialOrigins = 0x72 // kind, account ID, ID → CredentialOrigin
 )
 
-// stateMeta counts what the tables hold.
+// stateMeta holds the row counts of the tables and the circle's format level.
 type stateMeta struct {
-	// RosterLen is the length of the chain.
+	// RosterLen is the number of changes in the roster chain.
 	RosterLen uint64 `cbor:"1,keyasint,omitempty"`
-	// NextEvent and Commands number the next rows.
+	// NextEvent and NextCommand are the sequence numbers of the next event and the next command.
 	NextEvent    uint64 `cbor:"2,keyasint,omitempty"`
 	NextCommand  uint64 `cbor:"3,keyasint,omitempty"`
-	AccountCount uint64 `cbor:"4,keyasint,omitempty"` // not removed
+	AccountCount uint64 `cbor:"4,keyasint,omitempty"` // excludes removed accounts
 	SpaceCount   uint64 `cbor:"5,keyasint,omitempty"`
 	InviteCount  uint64 `cbor:"6,keyasint,omitempty"`
-	// PetitionCount counts open ones.
+	// PetitionCount is the number of open petitions.
 	PetitionCount uint64 `cbor:"7,keyasint,omitempty"`
-	// FormatLevel is the level that every active box can read. It never falls.
+	// FormatLevel is the format level that every active box can read. It never decreases.
 	FormatLevel uint64 `cbor:"8,keyasint,omitempty"`
 }
 
-// rosterRow holds a change and the head of the chain after it, so that a longer
-// chain is known to extend one that was verified before.
+// rosterRow holds a roster change and the head hash of the chain after it. The head shows whether a
+// longer chain extends a chain that was verified before.
 type rosterRow struct {
 	Change roster.Change `cbor:"1,keyasint"`
 	Head   [32]byte      `cbor:"2,keyasint"`
 }
 
+// outcomeRow is the stored outcome of an applied command. It is used to deduplicate commands.
 type outcomeRow struct {
 	Outcome Outcome `cbor:"1,keyasint"`
 }

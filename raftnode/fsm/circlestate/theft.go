@@ -9,8 +9,9 @@ import (
 	"redhen/provision/roster"
 )
 
-// revokeAfterTheft is a part of the command that marks a box as stolen. It ends the app passwords
-// and invites that were made there, and queues for review what else the box made or knew.
+// revokeAfterTheft runs as part of the command that marks a box as stolen. It revokes the app
+// passwords and invites that were created at the box, and queues everything else that the box
+// created or knew for review.
 func (t *txn) revokeAfterTheft(stolen roster.Box) {
 	if t.Level() < CredentialOriginLevel {
 		return
@@ -67,13 +68,15 @@ func credentialEvent(eventType string, kind CredentialKind, a Account, box, hous
 	return Event{Type: eventType, Attrs: map[string]string{"kind": strconv.Itoa(int(kind)), "name": a.Name, "box": box, "house": house}}
 }
 
-// ReviewCredential is a keeper's decision about one of the Exposures.
+// ReviewCredential is a keeper's decision about one of the credentials that
+// [View.ExposedCredentials] returns.
 type ReviewCredential struct {
 	Ref      CredentialRef   `cbor:"1,keyasint"`
 	Reviewer ident.AccountID `cbor:"2,keyasint"`
-	// Revoke removes the account, passkey or link. A password is cleared, and the account loses
-	// its sessions and the app passwords and passkeys made since. A box cannot be revoked this way.
-	// Without Revoke the credential stays.
+	// Revoke removes the account, passkey or share link. For a password, it clears the password,
+	// ends the account's sessions, and removes the app passwords and passkeys that were created
+	// since the password was set. A box cannot be revoked this way. If Revoke is false, the
+	// credential stays valid.
 	Revoke bool `cbor:"3,keyasint,omitempty"`
 }
 

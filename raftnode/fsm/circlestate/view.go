@@ -11,16 +11,16 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// View reads the directory. What it returns is the caller's own. A record that
-// cannot be decoded counts as missing and is told by Err.
+// View provides read-only queries on the circle state. Results belong to the caller. A record that
+// cannot be decoded is treated as missing and is reported by [View.Err].
 type View struct {
 	r        kv.Reader
 	rosters  *rosterCache
 	firstErr *error
 }
 
-// Err returns ErrCorruptRecord with the first record that could not be read, nil when
-// there was none.
+// Err returns an error that wraps ErrCorruptRecord and names the first record that could not be
+// decoded. It returns nil if there was none.
 func (v View) Err() error { return *v.firstErr }
 
 func (v View) reportCorruption(key []byte, err error) {
@@ -77,7 +77,8 @@ func allRecords[T any](v View, table byte) (list []T) {
 	return list
 }
 
-// Roster returns who belongs to the circle, nil before it is founded.
+// Roster returns the roster, which says which boxes belong to the circle. It returns nil before the
+// circle is created.
 func (v View) Roster() *roster.State {
 	s, err := v.rosters.load(v, v.readMeta().RosterLen)
 	if err != nil {
@@ -86,8 +87,8 @@ func (v View) Roster() *roster.State {
 	return s
 }
 
-// RosterChanges returns the chain from position from (zero is the first change), at
-// most limit changes.
+// RosterChanges returns at most limit changes of the roster chain, starting at position from. The
+// first change has position zero.
 func (v View) RosterChanges(from uint64, limit int) (list []roster.Change) {
 	for key, b := range v.r.Scan([]byte{tableRoster}, rosterKey(from)) {
 		var row rosterRow
@@ -99,14 +100,14 @@ func (v View) RosterChanges(from uint64, limit int) (list []roster.Change) {
 	return list
 }
 
-// Account returns an account by its ID, also a removed one.
+// Account returns the account with the given ID, even if it was removed.
 func (v View) Account(id ident.AccountID) (Account, bool) {
 	var a Account
 	ok := v.get(accountKey(id), &a)
 	return a, ok
 }
 
-// AccountByName returns the account with that login name; none is removed.
+// AccountByName returns the account with the given login name. It never returns a removed account.
 func (v View) AccountByName(name string) (Account, bool) {
 	id := v.r.Get(accountNameKey(name))
 	if id == nil {
@@ -115,17 +116,17 @@ func (v View) AccountByName(name string) (Account, bool) {
 	return v.Account(ident.AccountID(id))
 }
 
-// Accounts returns all accounts, also removed ones, ordered by ID.
+// Accounts returns all accounts, including removed ones, ordered by ID.
 func (v View) Accounts() []Account { return allRecords[Account](v, tableAccounts) }
 
-// Space returns a space by its shard.
+// Space returns the space with the given shard ID.
 func (v View) Space(id ident.ShardID) (Space, bool) {
 	var s Space
 	ok := v.get(spaceKey(id), &s)
 	return s, ok
 }
 
-// SpaceByName returns the space with that name.
+// SpaceByName returns the space with the given name.
 func (v View) SpaceByName(name string) (Space, bool) {
 	b := v.r.Get(spaceNameKey(name))
 	if len(b) != 8 {
@@ -134,17 +135,17 @@ func (v View) SpaceByName(name string) (Space, bool) {
 	return v.Space(ident.ShardID(binary.BigEndian.Uint64(b)))
 }
 
-// Spaces returns all spaces, ordered by shard.
+// Spaces returns all spaces, ordered by shard ID.
 func (v View) Spaces() []Space { return allRecords[Space](v, tableSpaces) }
 
-// Placement returns which boxes hold a shard.
+// Placement returns the placement of a shard, which lists the boxes that should hold it.
 func (v View) Placement(id ident.ShardID) (Placement, bool) {
 	var p Placement
 	ok := v.get(placementKey(id), &p)
 	return p, ok
 }
 
-// Placements yields the placement of every shard, the circle shard first.
+// Placements yields the placement of every shard, starting with the circle shard.
 func (v View) Placements() iter.Seq2[ident.ShardID, Placement] {
 	return func(yield func(ident.ShardID, Placement) bool) {
 		for key, p := range scanTable[Placement](v, tablePlacements) {
@@ -155,17 +156,17 @@ func (v View) Placements() iter.Seq2[ident.ShardID, Placement] {
 	}
 }
 
-// BoxSettings returns what the keeper of a box decided, zero when nothing was.
+// BoxSettings returns the settings of a box, or the zero value if none are stored.
 func (v View) BoxSettings(box ident.BoxID) BoxSettings {
 	var s BoxSettings
 	v.get(boxSettingsKey(box), &s)
 	return s
 }
 
-// Petitions returns the changes that wait for signatures.
+// Petitions returns the roster changes that are waiting for signatures.
 func (v View) Petitions() []Petition { return allRecords[Petition](v, tablePetitions) }
 
-// Invite returns an open invite by the hash of its secret; the caller judges Expires.
+// Invite returns the open invite whose secret has the given hash. The caller must check Expires.
 func (v View) Invite(hash [32]byte) (Invite, bool) {
 	var i Invite
 	ok := v.get(inviteKey(hash), &i)
@@ -175,7 +176,7 @@ func (v View) Invite(hash [32]byte) (Invite, bool) {
 // Invites returns all open invites.
 func (v View) Invites() []Invite { return allRecords[Invite](v, tableInvites) }
 
-// Events returns the newest rows, at most limit, the newest first.
+// Events returns at most limit of the latest events, newest first.
 func (v View) Events(limit int) (list []Event) {
 	for n := v.readMeta().NextEvent; n > 0 && len(list) < limit; n-- {
 		var e Event
@@ -187,11 +188,11 @@ func (v View) Events(limit int) (list []Event) {
 	return list
 }
 
-// StoredLevel returns the level of stored and sent formats that every active box can
-// read; zero is the level of the first release.
+// StoredLevel returns the stored format level, which every active box can read in both stored and
+// transmitted data. Zero stands for the level of the first release.
 func (v View) StoredLevel() uint64 { return v.readMeta().FormatLevel }
 
-// Outcome returns what became of a command, if it is among the last MaxRememberedCommands.
+// Outcome returns the outcome of a command if it is among the last MaxRememberedCommands.
 func (v View) Outcome(id [16]byte) (Outcome, bool) {
 	var r outcomeRow
 	ok := v.get(outcomeKey(id), &r)

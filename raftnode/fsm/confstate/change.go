@@ -13,7 +13,8 @@ import (
 	"redhen/provision/wire"
 )
 
-// DecodeConfChange returns the change of membership that an entry brings, nil for any other entry.
+// DecodeConfChange decodes the membership change in a Raft log entry. It returns nil if the entry
+// is not a configuration change.
 func DecodeConfChange(e *pb.Entry) (*pb.ConfChangeV2, error) {
 	cc, v1 := &pb.ConfChangeV2{}, &pb.ConfChange{}
 	var err error
@@ -32,8 +33,9 @@ func DecodeConfChange(e *pb.Entry) (*pb.ConfChangeV2, error) {
 	return cc, nil
 }
 
-// ApplyChange returns the membership after a conf change whose context names the boxes
-// of replicas that it adds. It is what raft itself computes (confchange.Changer).
+// ApplyChange returns the membership that results from a configuration change. The context of the
+// change maps each added replica to its box. The result matches what Raft itself computes with
+// confchange.Changer.
 func (m Membership) ApplyChange(cc *pb.ConfChangeV2, index uint64) (Membership, error) {
 	var added map[ident.ReplicaID]ident.BoxID
 	if len(cc.GetContext()) > 0 {
@@ -51,6 +53,8 @@ func (m Membership) ApplyChange(cc *pb.ConfChangeV2, index uint64) (Membership, 
 	return next, nil
 }
 
+// nextConfState applies cc to conf with Raft's own algorithm and returns the resulting
+// configuration.
 func nextConfState(conf *pb.ConfState, cc *pb.ConfChangeV2, index uint64) (*pb.ConfState, error) {
 	chg := confchange.Changer{Tracker: tracker.MakeProgressTracker(1, 0), LastIndex: index}
 	cfg, progress, err := confchange.Restore(chg, conf)

@@ -5,21 +5,22 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// maxEndedEras is how many eras a state remembers.
+// maxEndedEras is the maximum number of ended eras that a state records.
 const maxEndedEras = 16
 
-// keyEndedEras is of level 2.
+// keyEndedEras stores the list of ended eras. The key was introduced in format level 2.
 var keyEndedEras = []byte{0x01, 'p'}
 
-// EndedEra is an era that has ended, as far as the next one goes on from it.
+// EndedEra records an era that has ended and the log position from which the next era continued.
 type EndedEra struct {
 	Era              uint64 `cbor:"1,keyasint,omitempty"`
-	LastTerm         uint64 `cbor:"2,keyasint"` // of its last entry
+	LastTerm         uint64 `cbor:"2,keyasint"` // term of the era's last entry
 	LastIndex        uint64 `cbor:"3,keyasint"`
-	NextEraFirstTerm uint64 `cbor:"4,keyasint"` // the first term of the era that followed
+	NextEraFirstTerm uint64 `cbor:"4,keyasint"` // first term of the following era
 }
 
-// ReadEndedEras returns the eras that a state remembers, the oldest first; none where that cannot be read.
+// ReadEndedEras returns the ended eras that a state records, oldest first. It returns nil if the
+// record is missing or cannot be decoded.
 func ReadEndedEras(r kv.Reader) (eras []EndedEra) {
 	if b := r.Get(keyEndedEras); b == nil || wire.Unmarshal(b, &eras) != nil {
 		return nil
@@ -27,7 +28,8 @@ func ReadEndedEras(r kv.Reader) (eras []EndedEra) {
 	return eras
 }
 
-// AppendToState has a state remember the era.
+// AppendToState adds the era to the list stored in the state, and drops the oldest eras beyond
+// maxEndedEras.
 func (p EndedEra) AppendToState(tx kv.Writer) {
 	eras := append(ReadEndedEras(tx), p)
 	tx.Put(keyEndedEras, wire.MustMarshal(eras[max(0, len(eras)-maxEndedEras):]))

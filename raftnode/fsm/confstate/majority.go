@@ -7,7 +7,8 @@ import (
 	"redhen/provision/ident"
 )
 
-// IsMajorityOf is Membership.IsMajority for any list of voters, such as those of a change that is only planned.
+// IsMajorityOf reports whether ids include a majority of voters. Unlike [Membership.IsMajority], it
+// accepts any list of voters, such as those of a change that is only planned.
 func IsMajorityOf(voters, ids []ident.ReplicaID) bool {
 	n := 0
 	for _, v := range voters {
@@ -18,8 +19,8 @@ func IsMajorityOf(voters, ids []ident.ReplicaID) bool {
 	return n > len(voters)/2
 }
 
-// IsMajority reports whether the holders are a majority of the voters; of
-// both halves while the membership is joint.
+// IsMajority reports whether holders include a majority of the voters. In a joint configuration
+// they must include a majority of both the incoming and the outgoing voters.
 func (m Membership) IsMajority(holders []ident.ReplicaID) bool {
 	return IsMajorityOf(m.Voters(), holders) && (!m.IsJoint() || IsMajorityOf(m.OutgoingVoters(), holders))
 }
@@ -29,7 +30,8 @@ func (m Membership) IsSoleVoter(id ident.ReplicaID) bool {
 	return !m.IsJoint() && len(m.RaftConf.GetVoters()) == 1 && m.IsVoter(id)
 }
 
-// QuorumRequiresBoth reports whether nothing can be decided without both.
+// QuorumRequiresBoth reports whether a and b are the only two incoming voters or the only two
+// outgoing voters, so that no entry can be committed without both.
 func (m Membership) QuorumRequiresBoth(a, b ident.ReplicaID) bool {
 	for _, half := range [][]uint64{m.RaftConf.GetVoters(), m.RaftConf.GetVotersOutgoing()} {
 		if len(half) == 2 && slices.Contains(half, uint64(a)) && slices.Contains(half, uint64(b)) {
@@ -39,13 +41,14 @@ func (m Membership) QuorumRequiresBoth(a, b ident.ReplicaID) bool {
 	return false
 }
 
-// HasQuorumWithout reports whether the other voters are a majority.
+// HasQuorumWithout reports whether the other voters form a majority without the given replica.
 func (m Membership) HasQuorumWithout(id ident.ReplicaID) bool {
 	return m.IsMajority(slices.DeleteFunc(slices.Collect(maps.Keys(m.BoxByReplica)), func(o ident.ReplicaID) bool { return o == id }))
 }
 
-// MinQuorumHouses returns the number of different houses that any majority of the voters
-// is sure to have: what a committed write can promise.
+// MinQuorumHouses returns the number of distinct houses that every majority of the voters is
+// guaranteed to span. This is the number of houses in which a committed write is known to be
+// durable.
 func (m Membership) MinQuorumHouses(houseOf func(ident.BoxID) ident.HouseID) int {
 	n := minHousesInMajority(m.RaftConf.GetVoters(), m.BoxByReplica, houseOf)
 	if m.IsJoint() {
@@ -54,6 +57,7 @@ func (m Membership) MinQuorumHouses(houseOf func(ident.BoxID) ident.HouseID) int
 	return n
 }
 
+// minHousesInMajority returns the smallest number of houses whose voters together form a majority.
 func minHousesInMajority(voters []uint64, boxes map[ident.ReplicaID]ident.BoxID, houseOf func(ident.BoxID) ident.HouseID) int {
 	perHouse := map[ident.HouseID]int{}
 	for _, v := range voters {

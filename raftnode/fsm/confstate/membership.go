@@ -1,4 +1,9 @@
-// Package confstate says who takes part in a shard, who of them votes, and what a majority is. It is pure.
+// Package confstate represents the membership of a shard (one Raft group): which replicas belong to
+// it, on which boxes they run, which of them vote, and what counts as a majority. The package is
+// pure: its results depend only on its arguments.
+//
+// An era is a period in the history of a shard. When most voters are permanently lost, one
+// surviving replica starts the next era as the only voter.
 package confstate
 
 import (
@@ -13,28 +18,29 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// MaxReplicas bounds the replicas of one shard.
+// MaxReplicas is the maximum number of replicas in one shard.
 const MaxReplicas = 64
 
-// Membership is the membership of a shard at one applied index.
+// Membership is the Raft configuration of a shard at one applied index, together with the box of
+// each replica.
 type Membership struct {
 	RaftConf     *pb.ConfState
 	BoxByReplica map[ident.ReplicaID]ident.BoxID
-	Era          uint64 // how often the shard went on without a majority of its voters
+	Era          uint64 // how many times the shard has continued without a majority of its voters
 }
 
-// SingleVoter returns the membership of one voter.
+// SingleVoter returns a membership that consists of one voter.
 func SingleVoter(id ident.ReplicaID, box ident.BoxID, era uint64) Membership {
 	return Membership{&pb.ConfState{Voters: []uint64{uint64(id)}}, map[ident.ReplicaID]ident.BoxID{id: box}, era}
 }
 
-// EmptyMembership returns the membership of a state that has no entry yet.
+// EmptyMembership returns the membership of a state to which no entry has been applied yet.
 func EmptyMembership() Membership {
 	return Membership{RaftConf: &pb.ConfState{}, BoxByReplica: map[ident.ReplicaID]ident.BoxID{}}
 }
 
-// InitialMembership is the membership that a shard begins with, nil when the replica
-// is not one of those that begin it.
+// InitialMembership returns the membership with which a new shard starts. It returns nil if id is
+// not one of the initial replicas.
 func InitialMembership(initial []placement.Replica, id ident.ReplicaID) *Membership {
 	m := EmptyMembership()
 	for _, r := range initial {
@@ -51,7 +57,7 @@ func InitialMembership(initial []placement.Replica, id ident.ReplicaID) *Members
 	return &m
 }
 
-// HasReplica reports whether the replica takes part in any role.
+// HasReplica reports whether the replica is a member in any role.
 func (m Membership) HasReplica(id ident.ReplicaID) bool {
 	c := m.RaftConf
 	for _, ids := range [][]uint64{c.GetVoters(), c.GetLearners(), c.GetVotersOutgoing(), c.GetLearnersNext()} {
@@ -62,29 +68,33 @@ func (m Membership) HasReplica(id ident.ReplicaID) bool {
 	return false
 }
 
-// HasReplicaIDConflict reports whether the number of a replica is that of one at another box here.
+// HasReplicaIDConflict reports whether the membership assigns the ID of r to a replica on a
+// different box.
 func (m Membership) HasReplicaIDConflict(r placement.Replica) bool {
 	box, ok := m.BoxByReplica[r.ID]
 	return ok && box != r.Box
 }
 
-// IsVoter reports whether the replica votes, and still will after a change that is under way.
+// IsVoter reports whether the replica is a voter and will remain one after any change that is in
+// progress.
 func (m Membership) IsVoter(id ident.ReplicaID) bool {
 	return slices.Contains(m.RaftConf.GetVoters(), uint64(id))
 }
 
-// IsIncomingOrOutgoingVoter reports whether the replica is a voter of either half.
+// IsIncomingOrOutgoingVoter reports whether the replica is a voter in either half of a joint
+// configuration.
 func (m Membership) IsIncomingOrOutgoingVoter(id ident.ReplicaID) bool {
 	return m.IsVoter(id) || slices.Contains(m.RaftConf.GetVotersOutgoing(), uint64(id))
 }
 
-// IsJoint reports whether the voters are being changed: the old ones and the new ones are both needed.
+// IsJoint reports whether the shard is in a joint configuration. The voters are then being changed,
+// and a commit needs a majority of both the old and the new voters.
 func (m Membership) IsJoint() bool { return len(m.RaftConf.GetVotersOutgoing()) > 0 }
 
 // Voters returns the incoming voters in ascending order.
 func (m Membership) Voters() []ident.ReplicaID { return sortedReplicaIDs(m.RaftConf.GetVoters()) }
 
-// OutgoingVoters returns the voters of before while the membership is joint, in ascending order.
+// OutgoingVoters returns the previous voters of a joint configuration in ascending order.
 func (m Membership) OutgoingVoters() []ident.ReplicaID {
 	return sortedReplicaIDs(m.RaftConf.GetVotersOutgoing())
 }
@@ -98,7 +108,8 @@ func sortedReplicaIDs(ids []uint64) []ident.ReplicaID {
 	return out
 }
 
-// ReplicaOnBox returns the box's replica, the newest while it has two, zero when it has none.
+// ReplicaOnBox returns the ID of the replica on a box, or zero if the box has none. If the box has
+// two replicas, it returns the newer ID.
 func (m Membership) ReplicaOnBox(box ident.BoxID) (newest ident.ReplicaID) {
 	for id, b := range m.BoxByReplica {
 		if b == box {
@@ -108,7 +119,8 @@ func (m Membership) ReplicaOnBox(box ident.BoxID) (newest ident.ReplicaID) {
 	return newest
 }
 
-// ReplicasOnBox returns the replicas that a box has: two while one follows another there.
+// ReplicasOnBox returns the sorted IDs of the replicas on a box. A box has two while a new replica
+// is replacing an old one there.
 func (m Membership) ReplicasOnBox(box ident.BoxID) (ids []ident.ReplicaID) {
 	for id, b := range m.BoxByReplica {
 		if b == box {
@@ -119,7 +131,7 @@ func (m Membership) ReplicasOnBox(box ident.BoxID) (ids []ident.ReplicaID) {
 	return ids
 }
 
-// BoxesOfReplicas returns the boxes of those replicas that are members.
+// BoxesOfReplicas returns the boxes of the given replicas. It skips IDs that are not members.
 func (m Membership) BoxesOfReplicas(ids []ident.ReplicaID) (boxes []ident.BoxID) {
 	for _, id := range ids {
 		if b, ok := m.BoxByReplica[id]; ok {
@@ -129,7 +141,7 @@ func (m Membership) BoxesOfReplicas(ids []ident.ReplicaID) (boxes []ident.BoxID)
 	return boxes
 }
 
-// FilterReplicasByBox returns the replicas at boxes of a kind, in no order.
+// FilterReplicasByBox returns the replicas whose box satisfies match, in no particular order.
 func (m Membership) FilterReplicasByBox(match func(ident.BoxID) bool) (ids []ident.ReplicaID) {
 	for id, box := range m.BoxByReplica {
 		if match(box) {
@@ -139,7 +151,7 @@ func (m Membership) FilterReplicasByBox(match func(ident.BoxID) bool) (ids []ide
 	return ids
 }
 
-// String lists the replicas in the order of their numbers.
+// String lists the replicas in order of their IDs.
 func (m Membership) String() string {
 	var parts []string
 	for _, id := range slices.Sorted(maps.Keys(m.BoxByReplica)) {

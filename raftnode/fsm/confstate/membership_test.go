@@ -11,7 +11,7 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// newTestMembership makes a membership: "voters/outgoing" by numbers, replica n at box n.
+// newTestMembership builds a membership from lists of replica IDs. Replica n runs on box n.
 func newTestMembership(voters, outgoing, learners []uint64) Membership {
 	m := EmptyMembership()
 	m.RaftConf = &pb.ConfState{Voters: voters, VotersOutgoing: outgoing, Learners: learners}
@@ -55,14 +55,14 @@ func TestIsMajority_RequiresBothHalvesOfJointConfig(t *testing.T) {
 func TestMinQuorumHouses_UsesWorstCaseMajority(t *testing.T) {
 	tests := []struct {
 		voters, outgoing []uint64
-		houses           string // of replica 1, 2, …
+		houses           string // one letter per replica: the house of replica 1, 2, …
 		want             int
 	}{
 		{[]uint64{1}, nil, "A", 1},
 		{[]uint64{1, 2}, nil, "AB", 2},
 		{[]uint64{1, 2}, nil, "AA", 1},
 		{[]uint64{1, 2, 3}, nil, "ABC", 2},
-		{[]uint64{1, 2, 3}, nil, "AAB", 1}, // both of A are a majority
+		{[]uint64{1, 2, 3}, nil, "AAB", 1}, // the two voters in house A are a majority
 		{[]uint64{1, 2, 3, 4, 5}, nil, "ABCDE", 3},
 		{[]uint64{1, 2, 3, 4, 5}, nil, "AABBC", 2},
 		{[]uint64{1, 2}, []uint64{1}, "AB", 2},

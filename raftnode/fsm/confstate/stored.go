@@ -10,15 +10,15 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// Table 0x01 of a shard's state is raftnode's own: the membership that is in
-// force at the applied index. It travels in snapshots like everything else.
+// Table 0x01 of a shard's state is reserved for raftnode. It stores the membership that is in
+// effect at the applied index. Snapshots include it like the rest of the state.
 var (
 	keyConfState = []byte{0x01, 'c'}
 	keyMembers   = []byte{0x01, 'm'}
 	keyEra       = []byte{0x01, 'e'}
 )
 
-// Read reads the membership; a state without one has no members.
+// Read loads the membership from a shard's state. If none is stored, the result has no members.
 func Read(r kv.Reader) (Membership, error) {
 	m := EmptyMembership()
 	if err := proto.Unmarshal(r.Get(keyConfState), m.RaftConf); err != nil {
@@ -35,7 +35,8 @@ func Read(r kv.Reader) (Membership, error) {
 	return m, nil
 }
 
-// Write stores the membership, in the same bytes at every box.
+// Write stores the membership in a shard's state. The encoding is deterministic, so every box
+// writes the same bytes.
 func (m Membership) Write(tx kv.Writer) error {
 	b, err := proto.MarshalOptions{Deterministic: true}.Marshal(m.RaftConf)
 	if err != nil {

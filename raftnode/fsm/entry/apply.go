@@ -11,41 +11,44 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// Result is what became of one entry: the key says which of its shard.
+// Result is the outcome of applying one entry.
 type Result struct {
+	// Key identifies the write or command within its shard.
 	Key     string
 	Write   catalog.Outcome
 	Command circlestate.Outcome
-	Copies  int // houses that are sure to have it
+	Copies  int // number of houses that are guaranteed to store the entry
 }
 
-// WriteKey is the Key of a write.
+// WriteKey returns the [Result] key of a write.
 func WriteKey(id catalog.WriteID) string { return "w" + id.String() }
 
-// CommandKey is the Key of a command.
+// CommandKey returns the [Result] key of a command.
 func CommandKey(id [16]byte) string { return "c" + hex.EncodeToString(id[:]) }
 
-// NeedsRetry reports whether the entry must be proposed again: it changed nothing and
-// did not use its ID up.
+// NeedsRetry reports whether the entry must be proposed again because it changed nothing and did
+// not consume its ID.
 func (r Result) NeedsRetry() bool {
 	return r.Write.Status == catalog.DependencyPending || r.Write.Status == catalog.TooFewHolders
 }
 
-// IsCommitted reports whether the entry took its place in the state.
+// IsCommitted reports whether the state records an outcome for the entry. It is false if the entry
+// must be proposed again, or if it is a duplicate whose original outcome has been forgotten.
 func (r Result) IsCommitted() bool {
 	return !r.NeedsRetry() && r.Write.Status != catalog.StaleDuplicate
 }
 
-// Applier applies entries to states.
+// Applier applies committed log entries to the state of a shard.
 type Applier struct {
 	CircleStateMachine *circlestate.StateMachine
 	HouseOf            func(ident.BoxID) ident.HouseID
-	// OnWrite, unless nil, is told of each write before any reader sees what it did; holders have its chunks.
+	// OnWrite, if not nil, is called for each write before its effect is visible to any reader. The
+	// holders are the boxes that store the write's chunks.
 	OnWrite func(v catalog.View, index uint64, w *catalog.Write, res Result, holders []ident.BoxID)
 }
 
-// Apply applies the entry at an index to the state of a shard with these members. An error means that
-// this program does not understand it: the shard must stop.
+// Apply applies the entry at index to the state of a shard whose membership is m. An error means
+// that this version of the program does not understand the entry, and the shard must stop.
 func (a Applier) Apply(tx kv.Writer, shard ident.ShardID, m *confstate.Membership, index uint64, e Entry) (Result, error) {
 	switch {
 	case e.Kind == KindWrite && shard != ident.CircleShard:
@@ -72,8 +75,9 @@ func (a Applier) applyWrite(tx kv.Writer, m *confstate.Membership, index uint64,
 		return Result{}, err
 	}
 	res := Result{Key: WriteKey(w.ID), Write: out, Copies: m.MinQuorumHouses(a.HouseOf)}
-	// A write that is offered again may have been decided when fewer replicas voted, and
-	// those that vote since may lack its bytes still: then one house is all it is sure of.
+	// A write that is proposed again may have been committed earlier, when the shard had fewer
+	// voters. The voters added since then may still lack its chunks. In that case the write is only
+	// guaranteed to be in one house.
 	if c := w.Op.Content; out.Index != index && c != nil && len(c.Chunks) > 0 && !m.IsMajority(e.ChunkHolders) {
 		res.Copies = min(res.Copies, 1)
 	}

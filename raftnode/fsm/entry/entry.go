@@ -1,5 +1,6 @@
-// Package entry is what stands in the log of a shard, and what it does to a state: a write to the catalog of a space, or
-// a command to the directory of the circle.
+// Package entry defines the payload of a Raft log entry and applies it to the state of a shard (one
+// Raft group). An entry is either a write to the catalog (the file index) of a space, or a command
+// for the circle state (the cluster's shared configuration).
 package entry
 
 import (
@@ -13,30 +14,31 @@ import (
 	"redhen/raftnode/fsm/confstate"
 )
 
-// Kind says which state machine an entry is for. The numbers are on disk: never reused.
+// Kind identifies the state machine that an entry is for. The values are stored on disk and must
+// never be reused.
 type Kind uint8
 
-// The kinds.
+// The kinds of entries.
 const (
-	KindWrite   Kind = 1 // catalog.Write, of a space
-	KindCommand Kind = 2 // directory.Command, of the circle shard
+	KindWrite   Kind = 1 // a [catalog.Write] for a space
+	KindCommand Kind = 2 // a [circlestate.Command] for the circle shard
 )
 
-// MaxSize is the largest entry in bytes: a write with its inline content, its
-// properties and its chunk list.
+// MaxSize is the maximum size of an encoded entry in bytes. It must fit a write with its inline
+// content, its properties and its chunk list.
 const MaxSize = 1 << 20
 
-// Entry is what stands in the log of a shard, behind raft's own header.
+// Entry is the payload of an entry in a shard's log. It follows Raft's own header.
 type Entry struct {
 	Kind         Kind              `cbor:"1,keyasint"`
 	Body         []byte            `cbor:"2,keyasint"`
-	ChunkHolders []ident.ReplicaID `cbor:"3,keyasint,omitempty"` // replicas that hold every chunk of the write, synced
+	ChunkHolders []ident.ReplicaID `cbor:"3,keyasint,omitempty"` // replicas that have synced every chunk of the write to disk
 }
 
-// Encode returns the bytes for the log.
+// Encode returns the encoding of the entry that is stored in the log.
 func (e Entry) Encode() []byte { return wire.MustMarshal(e) }
 
-// Decode reads them, within the limits.
+// Decode parses an encoded entry. It rejects an entry that is too large or lists too many holders.
 func Decode(b []byte) (Entry, error) {
 	var e Entry
 	if len(b) > MaxSize {
@@ -51,7 +53,8 @@ func Decode(b []byte) (Entry, error) {
 	return e, nil
 }
 
-// ExtractWrite returns the write of an entry. It is false for any other entry, also for one that cannot be read.
+// ExtractWrite returns the write in a Raft log entry. It returns false if the entry is not a write
+// or cannot be decoded.
 func ExtractWrite(e *pb.Entry) (catalog.Write, bool) {
 	body, err := Decode(e.GetData())
 	if e.GetType() != pb.EntryNormal || err != nil || body.Kind != KindWrite {
@@ -61,7 +64,9 @@ func ExtractWrite(e *pb.Entry) (catalog.Write, bool) {
 	return w, err == nil
 }
 
-// ExtractStandaloneWrites returns the write of an entry, if it is one, to be offered outside its log. What it built on may be lost: it waits for nothing.
+// ExtractStandaloneWrites extracts the write from a Raft log entry so that it can be proposed
+// outside the log that it came from. The writes that it depended on may be lost, so the result has
+// no dependencies and no floor. The result is nil if the entry is not a write.
 func ExtractStandaloneWrites(e *pb.Entry) []catalog.Write {
 	w, ok := ExtractWrite(e)
 	if !ok {

@@ -16,12 +16,15 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// A file is pages, a table, and an end. Numbers have four bytes, big-endian. All is in the order of catalog.SearchKey.
+// An index file consists of pages, a table and a footer. Integers are four bytes long and
+// big-endian. The contents are sorted in the order of [catalog.SearchKey].
 //
-//	page:  runs, each of a directory, a length, and lines
-//	line:  a folded name; behind tabs its alphabet.Forms, but for the last ones if they repeat what is before; a newline
-//	table: for each directory its ID and its digest; then for each page its length, its checksum and its filter
-//	end:   the number of directories, that of pages, and the checksum of the table and the format
+//	page:   a sequence of runs; a run is a directory ID, a length, and that many bytes of lines
+//	line:   a folded name, its two [collation.SearchForms] after one tab each, and a newline;
+//	        trailing forms are omitted if they equal the field before them
+//	table:  the ID and digest of each directory, then the length, checksum and filter of each page
+//	footer: the number of directories, the number of pages, and a checksum of the table and
+//	        the format version
 const (
 	dirIDSize      = len(catalog.NodeID{})
 	dirRowSize     = dirIDSize + len(catalog.Digest{})
@@ -29,14 +32,15 @@ const (
 	pageHeaderSize = 8 + filterSize
 	footerSize     = 12
 
-	targetPageSize = 16 << 10 // a page ends with the line that brings it so far
+	targetPageSize = 16 << 10 // a page ends after the line that brings it to this size
 	maxPageSize    = 4 * targetPageSize
 	maxTableSize   = 64 << 20
 )
 
 var errCorruptIndex = errors.New("not a whole file of names")
 
-// tableChecksum fits no file of another format, nor one whose names were folded by other rules.
+// tableChecksum returns the checksum of the table. The checksum also covers the format version and
+// the name folding rules, so a file in another format or with other rules fails the check.
 func tableChecksum(table []byte) uint32 {
 	return crc32.Update(checksum([]byte("names 2, "+collation.FormsVersion())), crc32.MakeTable(crc32.Castagnoli), table)
 }
@@ -45,14 +49,14 @@ func checksum(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.
 
 func readUint32(b []byte) int64 { return int64(binary.BigEndian.Uint32(b)) }
 
-// indexReader is one that is open for a search.
+// indexReader is an index file that is open for a search.
 type indexReader struct {
 	src                  io.ReaderAt
 	dirRows, pageHeaders []byte // the two parts of the table
-	err                  error  // why keys came to an early end
+	err                  error  // the error that stopped matchingKeys early
 }
 
-// openIndex reads the table.
+// openIndex reads and verifies the table of an index file.
 func openIndex(raw *os.File) (*indexReader, error) {
 	info, err := raw.Stat()
 	if err != nil {
@@ -77,14 +81,16 @@ func openIndex(raw *os.File) (*indexReader, error) {
 	return &indexReader{src: raw, dirRows: table[:dirs], pageHeaders: table[dirs:]}, nil
 }
 
-// hasDirDigest reports whether the file has a directory, and so all below it, as it is with this digest.
+// hasDirDigest reports whether the index contains the directory with this digest. If so, the index
+// is current for the directory and everything below it.
 func (f *indexReader) hasDirDigest(dir catalog.NodeID, digest catalog.Digest) bool {
 	row := append(dir[:], digest[:]...)
 	_, ok := sort.Find(len(f.dirRows)/dirRowSize, func(i int) int { return bytes.Compare(row, f.dirRows[i*dirRowSize:][:dirRowSize]) })
 	return ok
 }
 
-// matchingKeys goes through the names that are wanted. It reads the pages whose filters let the words pass.
+// matchingKeys iterates over the keys of the names that match query. It reads only the pages whose
+// Bloom filter may contain the query's words.
 func (f *indexReader) matchingKeys(query collation.Query) iter.Seq[catalog.SearchKey] {
 	return func(yield func(catalog.SearchKey) bool) {
 		var at int64
@@ -104,7 +110,8 @@ func (f *indexReader) matchingKeys(query collation.Query) iter.Seq[catalog.Searc
 	}
 }
 
-// scanPage yields the names of a page that are wanted, and reports whether the search goes on.
+// scanPage yields the keys of the names in a page that match query. It reports whether the search
+// should continue.
 func (f *indexReader) scanPage(page []byte, query collation.Query, yield func(catalog.SearchKey) bool) bool {
 	substr := []byte(query.RequiredSubstring())
 	for len(page) > 0 {
@@ -124,7 +131,8 @@ func (f *indexReader) scanPage(page []byte, query collation.Query, yield func(ca
 	return true
 }
 
-// linesContaining goes through the lines that have a clue, without their newlines.
+// linesContaining iterates over the lines that contain substr. The lines are yielded without their
+// newlines.
 func linesContaining(lines, substr []byte) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for len(lines) > 0 {
@@ -141,6 +149,8 @@ func linesContaining(lines, substr []byte) iter.Seq[string] {
 	}
 }
 
+// parseLine splits a line into the name and its two search forms, and restores the forms that were
+// omitted.
 func parseLine(line string) (name, folded, spelled string) {
 	name, forms, more := strings.Cut(line, "\t")
 	if !more {

@@ -1,13 +1,16 @@
-// Package nameindex finds names in a large space without reading them all, by a file that this box
-// makes of the state for itself.
+// Package nameindex searches the file names of a large space (a replicated file tree) without
+// reading all of them. It uses an index file that each box builds from the space's state for its
+// own use.
 //
-// The file has the names of all directories as they once were, and the digest that each had then.
-// A digest stands for all that is below its directory. So a search goes down from the root as far as
-// digests differ, reads those directories from the state, and leaves the rest to the file. Nobody has
-// to tell the file of a write, a snapshot, a new era or another release that ran: one that is
-// old, damaged or missing makes a search slower, and never changes what it finds.
+// The index holds the names in all directories at the time it was written, and the digest that each
+// directory had then. A digest is a short value that changes whenever anything below its directory
+// changes. A search descends from the root for as long as the digests differ, reads those
+// directories from the state, and uses the index for the rest. The index therefore needs no
+// notification of a write, a snapshot, a new era (a restart of the Raft group after most voters
+// were lost) or a run of another release. An outdated, corrupt or missing index makes a search
+// slower but never changes its results.
 //
-// Nothing stays in memory between two searches.
+// The package keeps nothing in memory between searches.
 package nameindex
 
 import (
@@ -19,17 +22,19 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// dirScanCost is how many names can be read in the time that it takes to go into a directory.
+// dirScanCost is the cost of entering a directory, expressed as the number of names that can be
+// read in the same time.
 const dirScanCost = 30
 
-// Search returns what View.Search returns, with the help of the file at path. read is how many names
-// it had to take from the state, or might have: a new file would save that.
+// Search returns the same results as [catalog.View.Search], using the index file at path. The
+// scanCost result is the number of names that it read, or may have had to read, from the state. A
+// rebuilt index would save that cost.
 func Search(path string, v catalog.View, text string, limit int) (found []catalog.SearchResult, scanCost int64) {
 	query := collation.ParseQuery(text)
 	if query.IsEmpty() || limit <= 0 {
 		return nil, 0
 	}
-	if !v.FormatState().IsFullyUpgraded() { // no digests yet, or names whose keys are still to change
+	if !v.FormatState().IsFullyUpgraded() { // the state has no digests yet, or its name keys are still being converted
 		return v.Search(text, limit), 0
 	}
 	if found, scanCost, err := searchWithIndex(path, v, query, limit); err == nil {
@@ -54,16 +59,18 @@ func searchWithIndex(path string, v catalog.View, query collation.Query, limit i
 	return found, c.scanCost, f.err
 }
 
-// changedDirMatches is what a search finds in the directories that are not as a file has them.
+// changedDirMatches holds the search results from the directories that have changed since the index
+// was written.
 type changedDirMatches struct {
 	changedDirs map[catalog.NodeID]bool
-	matches     []catalog.SearchKey // the first of those that are wanted, in order
+	matches     []catalog.SearchKey // the first matches, in key order
 	scanCost    int64
 }
 
+// searchChangedDirs searches the directories of v whose digests differ from those in the index.
 func searchChangedDirs(f *indexReader, v catalog.View, query collation.Query, limit int) changedDirMatches {
 	c := changedDirMatches{changedDirs: map[catalog.NodeID]bool{}}
-	var matchesInDir int // hits
+	var matchesInDir int // matches in the current directory
 	differs := func(dir catalog.NodeID, digest catalog.Digest) bool {
 		if f.hasDirDigest(dir, digest) {
 			return false
@@ -84,12 +91,14 @@ func searchChangedDirs(f *indexReader, v catalog.View, query collation.Query, li
 	return c
 }
 
+// sortAndTruncate sorts the matches and keeps the first limit of them.
 func (c *changedDirMatches) sortAndTruncate(limit int) {
 	slices.SortFunc(c.matches, catalog.SearchKey.Compare)
 	c.matches = c.matches[:min(len(c.matches), limit)]
 }
 
-// mergeWithIndex puts its keys in the place of what a file has in the same directories, and keeps the order.
+// mergeWithIndex merges the matches in c with the matches from the index, in key order. It drops
+// the index's matches in directories that have changed.
 func (c changedDirMatches) mergeWithIndex(indexed iter.Seq[catalog.SearchKey]) iter.Seq[catalog.SearchKey] {
 	return func(yield func(catalog.SearchKey) bool) {
 		rest := c.matches

@@ -22,7 +22,7 @@ import (
 
 const dayMillis = 24 * 60 * 60 * 1000
 
-// testSpace is a catalog with the path of its file.
+// testSpace is an in-memory catalog together with the path of its index file.
 type testSpace struct {
 	t         testing.TB
 	tx        kv.Writer
@@ -31,7 +31,7 @@ type testSpace struct {
 	level     uint64
 	seq       uint64
 	now       int64
-	dirs      []catalog.NodeID // all that were ever made
+	dirs      []catalog.NodeID // every directory ever created
 	fileNodes []catalog.NodeID
 }
 
@@ -76,14 +76,15 @@ func (s *testSpace) rebuildIndex() {
 
 func pickRandom[T any](rnd *rand.Rand, list []T) T { return list[rnd.IntN(len(list))] }
 
-// randomName makes one of words with all kinds of letters; some are long, so that few fill a page.
+// randomName returns a random name made of words in many scripts. Some names are long, so that a
+// few of them fill a page.
 func (s *testSpace) randomName() string {
 	words := strings.Fields("Oma See IMG_ Müller Mueller Straße STRASSE ılık İLİK Łódź Ｐｈｏｔｏ カメラ かめら Ёлка Οδός Oma’s Århus ℀ ﬁn 5* .jpg")
 	name := fmt.Sprint(pickRandom(s.rnd, words), pickRandom(s.rnd, []string{" ", ""}), pickRandom(s.rnd, words), s.rnd.IntN(1000))
 	return name + strings.Repeat("_", s.rnd.IntN(2)*180)
 }
 
-// randomQuery makes what somebody types: one or two words, or parts of names.
+// randomQuery returns a random search query of one or two words or parts of names.
 func (s *testSpace) randomQuery() (text string) {
 	for range 1 + s.rnd.IntN(2) {
 		name := []rune(s.randomName())
@@ -94,7 +95,7 @@ func (s *testSpace) randomQuery() (text string) {
 	return text
 }
 
-// applyRandomOp does one thing of all that change names.
+// applyRandomOp applies one random operation from all those that change names.
 func (s *testSpace) applyRandomOp() {
 	dir, node := pickRandom(s.rnd, s.dirs), pickRandom(s.rnd, pickRandom(s.rnd, [][]catalog.NodeID{s.dirs[1:], s.fileNodes}))
 	e, exists := s.view().Node(node)
@@ -114,7 +115,7 @@ func (s *testSpace) applyRandomOp() {
 	case k < 15:
 		s.mkdir(dir, s.randomName())
 	default:
-		s.putFile(dir, s.randomName()) // also into a directory that was removed
+		s.putFile(dir, s.randomName()) // the directory may have been removed
 	}
 }
 
@@ -127,7 +128,8 @@ func (s *testSpace) populate(dirs, files int) {
 	}
 }
 
-// checkSearch holds a search against the plain walk, and the paths against the nodes. It returns how many were found.
+// checkSearch compares an indexed search with a full scan, and checks the returned paths against
+// their nodes. It returns the number of results.
 func (s *testSpace) checkSearch(text string, limit int) int {
 	s.t.Helper()
 	got, _ := Search(s.indexPath, s.view(), text, limit)
@@ -145,13 +147,14 @@ func (s *testSpace) checkSearch(text string, limit int) int {
 
 var seedCount = flag.Uint64("seeds", 3, "the stories of TestSearch_MatchesFullScan")
 
-// Rule: whatever the file was made of, be it an earlier state, a later one or another branch, the results are those of the walk.
+// TestSearch_MatchesFullScan checks that an indexed search returns the same results as a full scan,
+// whether the index was built from an earlier state, a later state or another branch.
 func TestSearch_MatchesFullScan(t *testing.T) {
 	for seed := range *seedCount {
 		s, hits := newTestSpace(t, seed, 1+seed%2), 0
 		s.populate(25, 400)
 		s.checkSearch("oma", 10)
-		s.level = 2 // in every other story most directories have no row for their digest
+		s.level = 2 // for every other seed, most directories have no digest row
 		s.applyOp(catalog.Op{Kind: catalog.Cleanup})
 		s.rebuildIndex()
 		var earlier []*kv.Layer
@@ -161,7 +164,7 @@ func TestSearch_MatchesFullScan(t *testing.T) {
 				s.rebuildIndex()
 			case 1:
 				earlier = append(earlier, state.WithBase(kv.EmptyReader{}))
-			case 2: // as with a snapshot, a new era, an old card, or an overlay that is taken back
+			case 2: // simulates a snapshot, a new era, a stale disk or a discarded overlay
 				s.tx = pickRandom(s.rnd, append(earlier, state)).WithBase(kv.EmptyReader{})
 			default:
 				s.applyRandomOp()
@@ -174,7 +177,7 @@ func TestSearch_MatchesFullScan(t *testing.T) {
 	}
 }
 
-// countingReader counts the rows that are scanned.
+// countingReader is a [kv.Reader] that counts the rows it scans.
 type countingReader struct {
 	kv.Reader
 	rows *int
@@ -190,7 +193,8 @@ func (c countingReader) Scan(prefix, from []byte) iter.Seq2[[]byte, []byte] {
 	}
 }
 
-// Rule: of the state a search reads the directories that have changed, and no others.
+// TestSearch_ReadsOnlyChangedDirs checks that a search reads only the changed directories from the
+// state.
 func TestSearch_ReadsOnlyChangedDirs(t *testing.T) {
 	s := newTestSpace(t, 1, 2)
 	for i := range 10 {
@@ -214,7 +218,8 @@ func TestSearch_ReadsOnlyChangedDirs(t *testing.T) {
 	want("after a write", 61, 61+2*dirScanCost)
 }
 
-// Rule: a damaged file changes no result, and asks for a new one.
+// TestSearch_FallsBackOnCorruptIndex checks that a corrupt index changes no result and reports a
+// scan cost, which prompts a rebuild.
 func TestSearch_FallsBackOnCorruptIndex(t *testing.T) {
 	s := newTestSpace(t, 1, 2)
 	s.populate(3, 150)
@@ -234,7 +239,8 @@ func TestSearch_FallsBackOnCorruptIndex(t *testing.T) {
 	}
 }
 
-// Rule: a Write that is ended leaves the file as it was, and nothing beside it.
+// TestRebuild_CancelLeavesNoFiles checks that a canceled rebuild leaves the index as it was and
+// leaves no temporary file.
 func TestRebuild_CancelLeavesNoFiles(t *testing.T) {
 	s := newTestSpace(t, 1, 2)
 	s.populate(3, 10)
@@ -246,7 +252,8 @@ func TestRebuild_CancelLeavesNoFiles(t *testing.T) {
 	}
 }
 
-// Rule: a filter passes every word of its page, and few others.
+// TestTrigramFilter_RejectsMostOtherWords checks that a filter accepts every word in its page and
+// few other words.
 func TestTrigramFilter_RejectsMostOtherWords(t *testing.T) {
 	var f trigramFilter
 	rnd, text, passed := rand.New(rand.NewPCG(1, 1)), make([]byte, targetPageSize/4), 0
@@ -271,7 +278,7 @@ func TestTrigramFilter_RejectsMostOtherWords(t *testing.T) {
 	}
 }
 
-// FuzzPage: nothing that has a right checksum brings a search down.
+// FuzzPage checks that no page with a valid checksum can crash a search.
 func FuzzPage(f *testing.F) {
 	dir := strings.Repeat("d", dirIDSize)
 	for _, page := range []string{"", dir, dir + "\x00\x00\x00\x04a\tb\n", dir + "\x00\x00\x00\x01a", dir + "\xff\xff\xff\xff"} {
@@ -287,7 +294,8 @@ var (
 	benchFilesPerDir = flag.Int("in-dir", 1000, "how many of them are in one directory")
 )
 
-// newLargeSpace returns a state on disk with names as people have them: half from cameras, half of words.
+// newLargeSpace returns an on-disk state with realistic names. Half are camera file names and half
+// are made of words.
 func newLargeSpace(b *testing.B) (*testSpace, *kv.Store) {
 	s := newTestSpace(b, 1, 2)
 	store, err := kv.Open(s.indexPath + ".db")
@@ -320,7 +328,8 @@ func newLargeSpace(b *testing.B) (*testSpace, *kv.Store) {
 	return s, store
 }
 
-// BenchmarkSearch searches with the limit of the Files page: by the walk, and by a file that is one write behind.
+// BenchmarkSearch compares a full scan with an index that is one write out of date. It uses the
+// result limit of the Files page.
 func BenchmarkSearch(b *testing.B) {
 	s, store := newLargeSpace(b)
 	run := func(name string, fn func(*testing.B, catalog.View)) {

@@ -15,8 +15,9 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// Rebuild makes the file at path anew from a view, and returns how many bytes it wrote, also when it fails. Searches
-// may go on meanwhile; one Write at a time for each path. It syncs nothing: what a power cut tears fails its checksums.
+// Rebuild rebuilds the index file at path from a catalog view. It returns the number of bytes
+// written, even if it fails. Searches may run concurrently, but only one rebuild may run for each
+// path. The file is not synced, because a file torn by a power failure fails its checksums.
 func Rebuild(ctx context.Context, path string, v catalog.View) (written int64, err error) {
 	if !v.FormatState().IsFullyUpgraded() {
 		return 0, errors.New("write names: the space has yet to switch")
@@ -26,8 +27,8 @@ func Rebuild(ctx context.Context, path string, v catalog.View) (written int64, e
 	if err != nil {
 		return 0, fmt.Errorf("write names: %w", err)
 	}
-	defer os.Remove(tmpPath) // unless it has its name by then
-	defer raw.Close()        // a damaged state ends this with a panic
+	defer os.Remove(tmpPath) // has no effect after a successful rename
+	defer raw.Close()        // deferred because a corrupt state causes a panic below
 	w := &indexWriter{out: bufio.NewWriterSize(raw, maxPageSize)}
 	if err = w.writeIndex(ctx, v); err == nil {
 		err = os.Rename(tmpPath, path)
@@ -38,14 +39,14 @@ func Rebuild(ctx context.Context, path string, v catalog.View) (written int64, e
 	return w.bytesWritten, nil
 }
 
-// indexWriter makes a file. It has the table and one page in memory.
+// indexWriter writes an index file. It holds the table and one page in memory.
 type indexWriter struct {
-	out          *bufio.Writer // keeps its first error
+	out          *bufio.Writer // remembers its first error
 	bytesWritten int64
-	pageHeaders  []byte // of the pages that are written
+	pageHeaders  []byte // headers of the pages already written
 	currentPage  []byte
-	pageFilter   trigramFilter // of that page
-	pendingLines []byte        // of the run that is not in it yet
+	pageFilter   trigramFilter // pageFilter of the current page
+	pendingLines []byte        // pendingLines of the run not yet added to the page
 }
 
 func (w *indexWriter) writeIndex(ctx context.Context, v catalog.View) error {
@@ -72,7 +73,8 @@ func (w *indexWriter) writeIndex(ctx context.Context, v catalog.View) error {
 	return errors.Join(ctx.Err(), w.out.Flush())
 }
 
-// collectDirRows returns the rows of the table for all that can be reached from the root; for a part of them once ctx has ended.
+// collectDirRows returns the sorted table rows of all directories that are reachable from the root.
+// The result is incomplete if ctx is canceled.
 func collectDirRows(ctx context.Context, v catalog.View) (rows [][dirRowSize]byte) {
 	enter := func(dir catalog.NodeID, digest catalog.Digest) bool {
 		rows = append(rows, [dirRowSize]byte(append(dir[:], digest[:]...)))
@@ -87,7 +89,8 @@ func collectDirRows(ctx context.Context, v catalog.View) (rows [][dirRowSize]byt
 	return rows
 }
 
-// addLine relies on that no name has a tab or a newline (catalog.CheckName).
+// addLine appends the line for a name to the current run. It relies on [catalog.CheckName]
+// rejecting names with tabs or newlines.
 func (w *indexWriter) addLine(name []byte) {
 	w.pendingLines = append(w.pendingLines, name...)
 	folded, spelled := collation.SearchForms(string(name))
@@ -115,7 +118,7 @@ func (w *indexWriter) finishPage() {
 }
 
 func (w *indexWriter) write(b []byte) {
-	n, _ := w.out.Write(b) // Flush tells
+	n, _ := w.out.Write(b) // Flush reports the error
 	w.bytesWritten += int64(n)
 }
 

@@ -7,21 +7,25 @@ import (
 	"redhen/provision/ident"
 )
 
-// replicaBaseWeight is what a replica weighs beside its bytes, so that empty spaces spread, too.
+// replicaBaseWeight is the weight in bytes that every replica has in addition to its size, so that
+// empty spaces are spread across boxes too.
 const replicaBaseWeight = 1 << 20
 
+// loadWeight returns the load that one replica of the space adds to a box.
 func (s Space) loadWeight() int64 { return s.Bytes + replicaBaseWeight }
 
+// loadWeight returns the load on the box. It is based on the larger of the planned and the used
+// bytes.
 func (b *boxLoad) loadWeight() int64 {
 	return max(b.placedBytes, b.OthersUsedBytes) + int64(b.replicaCount)*replicaBaseWeight
 }
 
-// plannedWeight is weight without what the box holds beyond the plan.
+// plannedWeight is like loadWeight but ignores data that the box stores beyond the plan.
 func (b *boxLoad) plannedWeight() int64 {
 	return b.placedBytes + int64(b.replicaCount)*replicaBaseWeight
 }
 
-// houseWeight sums a measure over the active boxes of a house.
+// houseWeight returns the sum of measure over the active boxes of a house.
 func (p *planner) houseWeight(house ident.HouseID, measure func(*boxLoad) int64) (sum int64) {
 	for _, b := range p.sortedBoxes {
 		if b.House == house && b.Active {
@@ -31,18 +35,21 @@ func (p *planner) houseWeight(house ident.HouseID, measure func(*boxLoad) int64)
 	return sum
 }
 
-// PlaceNewSpace returns where a new space begins, given the spaces that exist; none if no box takes it.
+// PlaceNewSpace returns the initial replicas of a new space, given the spaces that already exist.
+// It returns none if no box accepts the space.
 func PlaceNewSpace(boxes []Box, spaces []Space, newSpace Space) []Replica {
 	c, _ := newPlanner(boxes, spaces).planShard(newSpace)
 	return c.Replicas
 }
 
-// Rebalance returns one move of a copy that spreads the load more evenly: from a fuller house to an
-// emptier one, or between the boxes of a house. It is for a circle for which Plan has no changes.
+// Rebalance returns one replica move that spreads the load more evenly, either from a fuller house
+// to an emptier house or between the boxes of one house. Call it only when [Plan] returns no
+// changes.
 //
-// A move needs a difference of a quarter, and must not reverse it, so that moves come to an end.
-// Only voters move, since a voter stays until its successor has everything. The copy at the owner's
-// own box stays, and no box is filled beyond half of its room for the sake of balance.
+// A move requires the source to have a quarter more load than the target, and it must not reverse
+// the imbalance. This guarantees that rebalancing terminates. Only voters move, because a voter
+// stays until its successor has all the data. A replica on the owner's own box never moves.
+// Rebalancing never fills a box beyond half of its capacity.
 func Rebalance(boxes []Box, spaces []Space) (best Change, ok bool) {
 	p := newPlanner(boxes, spaces)
 	houses := map[ident.HouseID]int64{}
@@ -73,7 +80,7 @@ func Rebalance(boxes []Box, spaces []Space) (best Change, ok bool) {
 	return best, ok
 }
 
-// canMoveReplica reports whether a copy may move to a box for the sake of balance.
+// canMoveReplica reports whether rebalancing may move the replica of s from one box to another.
 func (p *planner) canMoveReplica(s Space, from, to *boxLoad) bool {
 	sharesHouse := slices.ContainsFunc(s.Replicas, func(r Replica) bool {
 		b := p.boxes[r.Box]

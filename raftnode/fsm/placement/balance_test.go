@@ -9,7 +9,7 @@ import (
 	"redhen/provision/ident"
 )
 
-// boxesInHouses returns one box for each letter, in the house of that name.
+// boxesInHouses returns one box for each letter of houses. The letter names the house of the box.
 func boxesInHouses(houses string) (boxes []Box) {
 	for i, h := range houses {
 		boxes = append(boxes, Box{ID: ident.BoxID(fmt.Sprint("box", i)), House: ident.HouseID(h), Active: true, DiskCapacity: 1 << 40})
@@ -33,7 +33,8 @@ func (c *simCircle) planUntilStable() {
 	}
 }
 
-// checkSpread wants each space in three houses, every box in use, and the houses within a factor of 1.5.
+// checkSpread checks that each space is in three houses. If even is true, it also checks that every
+// box is in use and that the loads of the houses are within a factor of 1.5.
 func (c *simCircle) checkSpread(t *testing.T, even bool) {
 	t.Helper()
 	boxes, perHouse, perBox := c.activeBoxes(), map[ident.HouseID]int{}, map[ident.BoxID]int{}

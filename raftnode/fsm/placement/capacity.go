@@ -6,14 +6,15 @@ import (
 	"redhen/provision/ident"
 )
 
-// fillLevel says how near a bound is. A copy moves on from a box that is fillNearlyFull, and only to one that stays
-// roomy: the gap between the two keeps it from going to and fro.
+// fillLevel describes how close usage is to a limit. A replica moves away from a box at
+// fillNearlyFull, and only to a box that remains at fillLow afterwards. The gap between the two
+// levels keeps replicas from moving back and forth.
 type fillLevel int
 
 const (
-	fillLow        fillLevel = iota // an eighth is left
-	fillHigh                        // a sixteenth
-	fillNearlyFull                  // less
+	fillLow        fillLevel = iota // at least an eighth is free
+	fillHigh                        // at least a sixteenth is free
+	fillNearlyFull                  // less than a sixteenth is free
 	fillOverLimit
 )
 
@@ -29,7 +30,8 @@ func classifyFill(used, limit int64) fillLevel {
 	return fillLow
 }
 
-// fillLevelsWith returns how full the box is with s on it: by its keeper's word, and by its disk.
+// fillLevelsWith returns how full the box would be with s on it, measured against the keeper's
+// quotas and against the disk capacity.
 func (b *boxLoad) fillLevelsWith(s Space) (quotaFill, diskFill fillLevel) {
 	placed, others, ownerBytes := b.placedBytes, b.othersBytes, b.bytesByOwner[s.Owner]
 	if _, holds := s.replicaOnBox(b.ID); !holds {
@@ -56,16 +58,17 @@ func (b *boxLoad) fillLevelsWith(s Space) (quotaFill, diskFill fillLevel) {
 	return quotaFill, diskFill
 }
 
-// capacityFit is what a box is to a space that it is willing to hold, the best first.
+// capacityFit ranks how well a space fits on a box that is willing to host it. Lower values are
+// better.
 type capacityFit int
 
 const (
-	holdsWithFreeSpace capacityFit = iota // it holds it, and has room
-	fitsEasily                            // it has plenty of room for it
-	holdsNearlyFull                       // it holds it, and is nearly full
-	fitsBarely                            // it has just enough room for it
-	holdsOverLimit                        // it holds it, and more than it may
-	fitsOnlyWhileEmpty                    // it has no room, but the space is empty: a new one has to begin somewhere
+	holdsWithFreeSpace capacityFit = iota // the box holds the space and has enough capacity
+	fitsEasily                            // the box has plenty of capacity for the space
+	holdsNearlyFull                       // the box holds the space and is nearly full
+	fitsBarely                            // the box has just enough capacity for the space
+	holdsOverLimit                        // the box holds the space and is over its limit
+	fitsOnlyWhileEmpty                    // the box is full, but the space is empty and must start somewhere
 	doesNotFit
 )
 
@@ -88,15 +91,17 @@ func (b *boxLoad) capacityFitFor(s Space) capacityFit {
 	return doesNotFit
 }
 
-// CapacityShortage is a box that has no room for a copy which a space lacks.
+// CapacityShortage identifies a box that has too little capacity for a copy that a space is
+// missing.
 type CapacityShortage struct {
 	Shard ident.ShardID
 	Box   ident.BoxID
-	// LimitedByQuota says that its keeper gives too little; else its disk is too small.
+	// LimitedByQuota is true if the keeper's quota is too small. Otherwise the disk is too small.
 	LimitedByQuota bool
 }
 
-// FindCapacityShortages returns the boxes that would get a copy of a space if they had room.
+// FindCapacityShortages returns the boxes that would get a replica of a space if they had enough
+// capacity.
 func FindCapacityShortages(boxes []Box, spaces []Space) (list []CapacityShortage) {
 	p := newPlanner(boxes, spaces)
 	for _, s := range spaces {
@@ -108,7 +113,7 @@ func FindCapacityShortages(boxes []Box, spaces []Space) (list []CapacityShortage
 }
 
 func (p *planner) shortagesFor(s Space) (list []CapacityShortage) {
-	houses := map[ident.HouseID]bool{} // that have a copy, or will get one
+	houses := map[ident.HouseID]bool{} // houses that have a copy or will get one
 	for _, b := range p.sortedBoxes {
 		if b.isWillingToHost(s) && b.capacityFitFor(s) != doesNotFit {
 			houses[b.House] = true
@@ -123,7 +128,8 @@ func (p *planner) shortagesFor(s Space) (list []CapacityShortage) {
 	return list
 }
 
-// isWillingToHost reports whether the keeper lets the box hold s.
+// isWillingToHost reports whether the box is active, is not leaving, and has a keeper who does not
+// refuse s.
 func (b *boxLoad) isWillingToHost(s Space) bool {
 	return b.Active && !b.Leaving && !slices.Contains(b.RefusedAccounts, s.Owner)
 }

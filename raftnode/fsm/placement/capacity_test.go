@@ -66,7 +66,8 @@ func TestFindCapacityShortages_ListsBoxesThatCouldHelp(t *testing.T) {
 	}
 }
 
-// Sizes and disks that waver by a hundredth come to rest.
+// TestPlan_DoesNotOscillate checks that the placement stabilizes when the sizes of spaces fluctuate
+// by one percent.
 func TestPlan_DoesNotOscillate(t *testing.T) {
 	for seed := range uint64(100) {
 		c := newSimCircle(seed)

@@ -7,7 +7,7 @@ import (
 	"redhen/provision/ident"
 )
 
-// boxSelection is a selection of boxes for one space, while it grows.
+// boxSelection accumulates the boxes that are selected for one space.
 type boxSelection struct {
 	targetCount int
 	boxes       []*boxLoad
@@ -25,7 +25,7 @@ func (c *boxSelection) add(b *boxLoad) {
 	}
 }
 
-// addOnePerNewHouse takes the first box of each house that has none yet.
+// addOnePerNewHouse adds the first box of each house that is not in the selection yet.
 func (c *boxSelection) addOnePerNewHouse(bs []*boxLoad) {
 	for _, b := range bs {
 		if !c.houses[b.House] {
@@ -40,7 +40,8 @@ func (c *boxSelection) addAll(bs []*boxLoad) {
 	}
 }
 
-// selectBoxes returns the boxes that should hold s, none when nothing can be improved.
+// selectBoxes returns the boxes that should hold s. It returns none if the placement cannot be
+// improved.
 func (p *planner) selectBoxes(s Space) []*boxLoad {
 	holders, tight, available := p.rankCandidates(s)
 	c := &boxSelection{targetCount: s.desiredCopies(), houses: map[ident.HouseID]bool{}}
@@ -61,8 +62,9 @@ func (p *planner) selectBoxes(s Space) []*boxLoad {
 	return c.boxes
 }
 
-// rankCandidates returns the boxes that may hold s, best first: those that do, those that
-// are short of room, whether they do or not, and those that have plenty.
+// rankCandidates returns the boxes that may hold s in three groups, each sorted best first. The
+// boxes in holders already hold s and have enough free space. Those in tight are short of space,
+// whether or not they hold s. Those in available do not hold s and have plenty of space.
 func (p *planner) rankCandidates(s Space) (holders, tight, available []*boxLoad) {
 	for _, b := range p.sortedBoxes {
 		switch fit := b.capacityFitFor(s); {
@@ -91,10 +93,11 @@ func (p *planner) rankCandidates(s Space) (holders, tight, available []*boxLoad)
 	return holders, tight, available
 }
 
-// isOwnersBox reports whether the box is one of the owner's own.
+// isOwnersBox reports whether the owner of s is the keeper of the box.
 func (s Space) isOwnersBox(b *boxLoad) bool { return s.Owner != "" && b.Keeper == s.Owner }
 
-// replacementScore returns 1 when the box was named to follow one that holds s.
+// replacementScore returns 1 if b is the designated replacement of a box that holds s, and 0
+// otherwise.
 func (p *planner) replacementScore(s Space, b *boxLoad) int {
 	if old, ok := p.replacedBoxes[b.ID]; ok {
 		if _, held := s.replicaOnBox(old); held {
@@ -104,7 +107,7 @@ func (p *planner) replacementScore(s Space, b *boxLoad) int {
 	return 0
 }
 
-// currentHolders returns the boxes that hold s, whatever their keepers want.
+// currentHolders returns the active boxes that hold s, even if their keepers refuse to host it.
 func (p *planner) currentHolders(s Space) []*boxLoad {
 	return slices.DeleteFunc(p.activeBoxes(), func(b *boxLoad) bool {
 		_, holds := s.replicaOnBox(b.ID)
@@ -112,11 +115,12 @@ func (p *planner) currentHolders(s Space) []*boxLoad {
 	})
 }
 
-// assignRoles makes voters of the right number of replicas, in different houses, of
-// those that are voters first. A box that is leaving has no vote while another can have one: it may
-// be switched off, and of two voters each is needed.
+// assignRoles assigns the voter and learner roles. It picks the right number of voters, in
+// different houses, and prefers replicas that already vote. A box that is leaving gets no vote if
+// another box can have it. The leaving box may be switched off, and a shard with two voters needs
+// both.
 func (p *planner) assignRoles(s Space, rs []Replica) {
-	byHouse := map[ident.HouseID]int{} // index of the house's best replica
+	byHouse := map[ident.HouseID]int{} // index of the best replica in each house
 	order := p.nonLeavingIndexes(rs)
 	slices.SortStableFunc(order, func(a, b int) int {
 		return cmp.Or(cmp.Compare(voterPreference(s, rs[a]), voterPreference(s, rs[b])), cmp.Compare(rs[a].ID, rs[b].ID))
@@ -143,7 +147,8 @@ func (p *planner) assignRoles(s Space, rs []Replica) {
 	}
 }
 
-// nonLeavingIndexes returns the indexes of the replicas whose boxes are not leaving; all where none stays.
+// nonLeavingIndexes returns the indexes of the replicas whose boxes are not leaving. If all boxes
+// are leaving, it returns all indexes.
 func (p *planner) nonLeavingIndexes(rs []Replica) []int {
 	var all, stay []int
 	for i, r := range rs {
@@ -157,7 +162,8 @@ func (p *planner) nonLeavingIndexes(rs []Replica) []int {
 	return stay
 }
 
-// voterPreference orders replicas by how much they are voters: voters, learners, new ones.
+// voterPreference returns the sort key for choosing voters. Current voters come first, then
+// learners, then new replicas.
 func voterPreference(s Space, r Replica) int {
 	if old, had := s.replicaOnBox(r.Box); had {
 		return int(old.Role)
@@ -165,10 +171,10 @@ func voterPreference(s Space, r Replica) int {
 	return int(Learner) + 1
 }
 
-// oddVoterCount returns the largest odd number of voters up to n and MaxVoters.
+// oddVoterCount returns the largest odd number that exceeds neither n nor [MaxVoters].
 func oddVoterCount(n int) int { return min(n-1+n%2, MaxVoters) }
 
-// changeReason names the first reason for a change.
+// changeReason returns a description of the first reason for a change.
 func (p *planner) changeReason(s Space, c Change) string {
 	old := len(s.Replicas)
 	for _, r := range s.Replicas {

@@ -6,15 +6,17 @@ import (
 	"redhen/provision/ident"
 )
 
-// minHousesForEviction is how many willing houses must have all of a space before a refused copy goes without notice.
+// minHousesForEviction is the number of willing houses that must have a complete copy of a space
+// before a refused replica is evicted without a notice period.
 const minHousesForEviction = 2
 
-// refusesSpace reports whether the keeper of a box does not host a space.
+// refusesSpace reports whether the keeper of the box refuses to host the space.
 func (b Box) refusesSpace(s Space) bool {
 	return s.ID != ident.CircleShard && slices.Contains(b.RefusedAccounts, s.Owner)
 }
 
-// retainedRefusers returns the boxes that go on holding s against their keeper's word, beside the willing ones that were chosen.
+// retainedRefusers returns the boxes that must keep holding s although their keepers refuse it.
+// These boxes are in addition to the willing boxes that were selected.
 func (p *planner) retainedRefusers(s Space, willing []*boxLoad) []*boxLoad {
 	// mutant: a refusal takes the copy at once
 	refusing := slices.DeleteFunc(p.currentHolders(s), func(b *boxLoad) bool { return b.Leaving || !b.refusesSpace(s) })
@@ -23,12 +25,13 @@ func (p *planner) retainedRefusers(s Space, willing []*boxLoad) []*boxLoad {
 	}
 	underNotice := slices.DeleteFunc(slices.Clone(refusing), s.isNoticeExpired)
 	if s.countCompleteHouses(slices.Concat(willing, underNotice)) == 0 {
-		return refusing // nothing is destroyed that another box is about to take
+		return refusing // never destroy data that another box is about to copy
 	}
 	return underNotice
 }
 
-// shouldRemoveLastReplicas reports whether the last copies of s go: no box takes it, and every notice is over.
+// shouldRemoveLastReplicas reports whether the last replicas of s should be removed. That is the
+// case if no box accepts the space and every notice period has expired.
 func (p *planner) shouldRemoveLastReplicas(s Space) bool {
 	holders := p.currentHolders(s)
 	retained := slices.ContainsFunc(holders, func(b *boxLoad) bool { return !b.refusesSpace(s) || !s.isNoticeExpired(b) })
@@ -37,7 +40,8 @@ func (p *planner) shouldRemoveLastReplicas(s Space) bool {
 
 func (s Space) isNoticeExpired(b *boxLoad) bool { return slices.Contains(s.NoticeExpiredBoxes, b.ID) }
 
-// countCompleteHouses counts the houses in which one of the boxes has all of s.
+// countCompleteHouses returns the number of houses in which one of the given boxes has a complete
+// copy of s.
 func (s Space) countCompleteHouses(bs []*boxLoad) int {
 	houses := map[ident.HouseID]bool{}
 	for _, b := range bs {
@@ -49,7 +53,8 @@ func (s Space) countCompleteHouses(bs []*boxLoad) int {
 	return len(houses)
 }
 
-// NeedsCompletenessCheck reports whether a refused copy of s could go if it were known which boxes have all of it.
+// NeedsCompletenessCheck reports whether a refused replica of s might be evicted once it is known
+// which boxes have a complete copy.
 func (s Space) NeedsCompletenessCheck(boxes []Box) bool {
 	var refusing, willing int
 	for _, b := range boxes {

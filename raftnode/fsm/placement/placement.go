@@ -1,5 +1,11 @@
-// Package placement decides which boxes should hold which replicas, as a plan of
-// changes. It is pure: the same boxes and spaces give the same plan everywhere.
+// Package placement decides which boxes should hold which replicas, and returns the result as a
+// plan of changes. The package is pure: the same boxes and spaces produce the same plan on every
+// box.
+//
+// A shard is one Raft group with its data, and a replica is one box's copy of a shard. Each space
+// (a file tree) is a shard, and the circle shard holds the cluster's own state. A box retires when
+// it leaves the circle. A keeper may refuse to host a space. The replica is then evicted, after a
+// notice period if too few other houses have a complete copy.
 package placement
 
 import (
@@ -8,13 +14,13 @@ import (
 	"redhen/provision/ident"
 )
 
-// Role says what a replica does in its raft group. The numbers are stored.
+// Role is the role of a replica in its Raft group. The values are stored and must not change.
 type Role uint8
 
 const (
-	// Voter counts for the quorum.
+	// Voter is a replica that counts toward the quorum.
 	Voter Role = 1
-	// Learner holds a copy and has no vote.
+	// Learner is a replica that holds a copy but does not vote.
 	Learner Role = 2
 )
 
@@ -31,20 +37,21 @@ func (r Role) String() string {
 
 // Replica is one copy of a shard on one box.
 type Replica struct {
-	// ID is raft's node ID, never zero and never reused within the shard.
+	// ID is the Raft node ID. It is never zero and never reused within the shard.
 	ID ident.ReplicaID `cbor:"1,keyasint,omitempty"`
-	// Box holds the copy.
+	// Box is the box that holds the replica.
 	Box ident.BoxID `cbor:"2,keyasint,omitempty"`
-	// Role is what the replica is or should become.
+	// Role is the role that the replica has or should be given.
 	Role Role `cbor:"3,keyasint,omitempty"`
 }
 
-// MaxReplicas is the most replicas of one shard: every box of the largest circle,
-// and as many again while they are being exchanged.
+// MaxReplicas is the maximum number of replicas in one shard. It allows one for every box of the
+// largest circle, and as many again while replicas are being replaced.
 const MaxReplicas = 128
 
-// ValidateReplicas refuses a list of replicas that no shard can have: too many, a box or an
-// ID twice, an ID of zero or not below next, an unknown role, no voter. An empty list passes.
+// ValidateReplicas returns an error if rs is not a valid list of replicas for a shard. A list is
+// invalid if it is too long, repeats a box or an ID, has an ID that is zero or not below next, has
+// an unknown role, or has no voter. An empty list is valid.
 func ValidateReplicas(rs []Replica, next ident.ReplicaID) error {
 	if len(rs) > MaxReplicas {
 		return fmt.Errorf("placement: %d replicas", len(rs))

@@ -9,76 +9,97 @@ import (
 )
 
 const (
-	// DefaultCopies is what a space with Copies 0 gets.
+	// DefaultCopies is the number of replicas of a space whose Copies field is 0.
 	DefaultCopies = 3
-	// MaxVoters is the most voters of a shard.
+	// MaxVoters is the maximum number of voters in a shard.
 	MaxVoters = 5
 )
 
-// Box is what a plan needs to know of a box.
+// Box describes a box as input to the planner.
 type Box struct {
 	ID    ident.BoxID
 	House ident.HouseID
-	// Keeper is the account whose spaces this box holds rather than others'; "" when not known.
+	// Keeper is the account of the box's keeper, or "" if it is unknown. The box is preferred for
+	// the spaces of that account.
 	Keeper ident.AccountID
-	// Active says that the box may hold replicas: false when it is gone, retired or about to retire.
+	// Active reports whether the box may hold replicas. It is false if the box has been removed
+	// from the circle or has retired.
 	Active bool
-	// Leaving says that the box is about to retire: it holds the circle shard, without a vote, and no space.
+	// Leaving reports whether the box is about to retire. Such a box holds the circle shard without
+	// a vote, and holds no spaces.
 	Leaving bool
-	// Replacement is the box that was named to follow this one, when not Active.
+	// Replacement is the box that was designated to replace this one. It applies only if the box is
+	// not active.
 	Replacement ident.BoxID
-	// OthersQuota is how many bytes the keeper lets it hold of others; 0 is no limit.
+	// OthersQuota is the number of bytes that the keeper lets the box store for all other users
+	// together. Zero means no limit.
 	OthersQuota int64
-	// OthersUsedBytes is how many bytes of others it holds now, needed or not.
+	// OthersUsedBytes is the number of bytes that the box currently stores for other users,
+	// including garbage.
 	OthersUsedBytes int64
-	// DiskCapacity is how many bytes it has room for in all, 0 when not known; Reserved of them are the keeper's alone.
+	// DiskCapacity is the total capacity of the box in bytes, or 0 if it is unknown. KeeperReserve
+	// is the part of it that only the keeper may use.
 	DiskCapacity, KeeperReserve int64
-	// AccountQuotas is how many bytes the keeper lets it hold of an account. Full are those who have filled theirs, if only with bytes on their way.
-	AccountQuotas   map[ident.AccountID]int64
+	// AccountQuotas is the number of bytes that the keeper lets the box store for each account.
+	AccountQuotas map[ident.AccountID]int64
+	// AccountsAtQuota lists the accounts that have filled their quota, even if only with data that
+	// is still in transit.
 	AccountsAtQuota []ident.AccountID
-	// RefusedAccounts lists the accounts whose spaces the keeper does not host.
+	// RefusedAccounts lists the accounts whose spaces the keeper refuses to host.
 	RefusedAccounts []ident.AccountID
 }
 
-// Space is a shard and where it is. The circle shard is one too: its Owner, Copies and Bytes do not matter.
+// Space describes a shard and its current placement. It also describes the circle shard, for which
+// Owner, Copies and Bytes are ignored.
 type Space struct {
 	ID    ident.ShardID
 	Owner ident.AccountID
-	// Copies is how many replicas are wanted; DefaultCopies when 0.
+	// Copies is the desired number of replicas. Zero means [DefaultCopies].
 	Copies int
-	// Bytes is the size of one copy. Shared of them are in another space of the owner, too.
+	// Bytes is the size of one replica. SharedBytes is the part of it that is also in another space
+	// of the same owner.
 	Bytes, SharedBytes int64
-	// Replicas is the placement in force, in any order.
+	// Replicas is the current placement, in any order.
 	Replicas []Replica
-	// CompleteBoxes are the boxes that are known to have all of it, Released those whose notice for it is over.
+	// CompleteBoxes lists the boxes that are known to have a complete copy. NoticeExpiredBoxes
+	// lists the boxes whose notice period for this space has expired.
 	CompleteBoxes, NoticeExpiredBoxes []ident.BoxID
-	// NextReplicaID is the replica ID that is drawn next; 1 when 0.
+	// NextReplicaID is the next replica ID to assign. Zero is treated as 1.
 	NextReplicaID ident.ReplicaID
 }
 
-// Change is where a shard should be instead. Getting there safely is another's work.
+// Change is the new target placement of a shard. Moving the replicas safely is not the job of this
+// package.
 type Change struct {
 	Shard ident.ShardID
-	// Replicas are ordered by ID. None: the last copies go.
+	// Replicas is sorted by ID. An empty list means that the last replicas are removed.
 	Replicas      []Replica
 	NextReplicaID ident.ReplicaID
-	// Reason is the first reason, in lower-case words, for the log.
+	// Reason is the first reason for the change, as a lower-case phrase for the log.
 	Reason string
 }
 
-// Plan returns the changes that bring every shard to where it should be, ordered
-// by shard; none when all is well. Carried out, the next plan is empty, unless a
-// move has made room that a space before it waited for.
+// Plan returns the changes that bring every shard to its desired placement, sorted by shard. It
+// returns none if all shards are placed correctly. After the changes are applied, the next plan is
+// empty, unless a move freed capacity that an earlier space in the order was waiting for.
 //
-// The circle shard goes to every active box. A space goes to as many boxes as it
-// wants copies: one of its owner's own, then one in each house, the others where there
-// is room. Only Rebalance moves copies to spread the load. Here, what is placed stays, unless its box is no longer Active, the keeper refuses the owner, the box is
-// short of room and another has more (of another house, or of its own), or another house gains a first copy by
-// it. A refused copy stays beside the others until two willing houses have all of the space, or its notice is over
-// and one other house has. The last ones go when all notices are over, and no box takes the space.
+// The circle shard is placed on every active box. A space is placed on as many boxes as it wants
+// copies: first on one of its owner's boxes, then on one box in each house, and then wherever there
+// is free space. Only [Rebalance] moves replicas to spread the load. Plan leaves an existing
+// replica in place unless one of the following holds:
 //
-// Voters stand one to a house: two in two houses, an odd number up to MaxVoters in
-// more. Within a single house they are an odd number of boxes. None is Leaving, while any box stays.
+//   - Its box is no longer active.
+//   - The keeper refuses to host the owner's spaces.
+//   - Its box is short of space and another box, in another house or in the same house, has more.
+//   - Moving it gives another house its first copy.
+//
+// A refused replica stays, in addition to the others, until two willing houses have a complete
+// copy, or until its notice period has expired and one other house has a complete copy. The last
+// replicas are removed when all notice periods have expired and no box accepts the space.
+//
+// Each house has at most one voter. Two houses have two voters, and more houses have an odd number
+// up to [MaxVoters]. If all replicas are in a single house, an odd number of its boxes vote. A box
+// that is leaving does not vote as long as any other box stays.
 func Plan(boxes []Box, spaces []Space) []Change {
 	p := newPlanner(boxes, spaces)
 	var changes []Change
@@ -90,18 +111,18 @@ func Plan(boxes []Box, spaces []Space) []Change {
 	return changes
 }
 
-// planner knows the boxes, and what the plan so far puts on each.
+// planner tracks the boxes and the load that the plan so far puts on each.
 type planner struct {
 	boxes         map[ident.BoxID]*boxLoad
-	sortedBoxes   []*boxLoad                  // by box ID
-	replacedBoxes map[ident.BoxID]ident.BoxID // replacement → the box it replaces
+	sortedBoxes   []*boxLoad                  // sortedBoxes by box ID
+	replacedBoxes map[ident.BoxID]ident.BoxID // maps a replacement to the box it replaces
 }
 
-// boxLoad is a box under plan.
+// boxLoad is a box together with the load that the plan puts on it.
 type boxLoad struct {
 	Box
-	placedBytes  int64 // bytes of the spaces on it
-	othersBytes  int64 // of those that are not its keeper's
+	placedBytes  int64 // total size of the spaces placed on the box
+	othersBytes  int64 // the part that does not belong to the keeper
 	bytesByOwner map[ident.AccountID]int64
 	replicaCount int
 }
@@ -126,7 +147,7 @@ func newPlanner(boxes []Box, spaces []Space) *planner {
 	return p
 }
 
-// adjustLoad counts a replica of s on a box, or takes it away.
+// adjustLoad adds a replica of s to the load of a box if sign is +1, or subtracts it if sign is -1.
 func (p *planner) adjustLoad(s Space, box ident.BoxID, sign int) {
 	if b := p.boxes[box]; b != nil && s.ID != ident.CircleShard {
 		b.placedBytes += int64(sign) * s.Bytes
@@ -138,7 +159,7 @@ func (p *planner) adjustLoad(s Space, box ident.BoxID, sign int) {
 	}
 }
 
-// planShard plans one shard; ok is false when it is where it should be.
+// planShard plans one shard. The ok result is false if the shard needs no change.
 func (p *planner) planShard(s Space) (c Change, ok bool) {
 	s.NextReplicaID = max(s.NextReplicaID, 1)
 	s.Replicas = slices.SortedFunc(slices.Values(s.Replicas), compareReplicaIDs)
@@ -184,7 +205,7 @@ func (p *planner) activeBoxes() []*boxLoad {
 	return slices.DeleteFunc(slices.Clone(p.sortedBoxes), func(b *boxLoad) bool { return !b.Active })
 }
 
-// replicaOnBox returns the replica of s on a box.
+// replicaOnBox returns the replica of s on a box, and whether there is one.
 func (s Space) replicaOnBox(box ident.BoxID) (Replica, bool) {
 	i := slices.IndexFunc(s.Replicas, func(r Replica) bool { return r.Box == box })
 	if i < 0 {
@@ -193,7 +214,7 @@ func (s Space) replicaOnBox(box ident.BoxID) (Replica, bool) {
 	return s.Replicas[i], true
 }
 
-// desiredCopies returns how many replicas of s are wanted.
+// desiredCopies returns the desired number of replicas of s.
 func (s Space) desiredCopies() int {
 	if s.Copies <= 0 {
 		return DefaultCopies

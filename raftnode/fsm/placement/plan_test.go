@@ -13,8 +13,9 @@ import (
 	"redhen/provision/ident"
 )
 
-// parseBoxes reads "a@Oak b@Mill": boxes a and b in houses Oak and Mill. Behind
-// the house may stand: !gone, !gone>c (c is the replacement), !keeps=P, !refuses=P, !given=N, !used=N.
+// parseBoxes parses a list such as "a@Oak b@Mill", which means box a in house Oak and box b in
+// house Mill. The house may be followed by these options: !gone, !gone>c (c is the replacement),
+// !leaves, !keeps=P, !refuses=P, !given=N and !used=N.
 func parseBoxes(t *testing.T, text string) []Box {
 	t.Helper()
 	var boxes []Box
@@ -46,7 +47,8 @@ func parseBoxes(t *testing.T, text string) []Box {
 	return boxes
 }
 
-// parseReplicas reads "1a* 2b": replica 1 on a is a voter, replica 2 on b a learner.
+// parseReplicas parses a list such as "1a* 2b", which means that replica 1 on box a is a voter and
+// replica 2 on box b is a learner.
 func parseReplicas(t *testing.T, text string) []Replica {
 	t.Helper()
 	var rs []Replica
@@ -75,7 +77,8 @@ func formatReplicas(rs []Replica) string {
 
 const testSpaceID ident.ShardID = 7
 
-// nextReplicaIDAfter is one above the highest number in use, but five more, as after some history.
+// nextReplicaIDAfter returns a next replica ID that is five above the highest ID in use, as if the
+// shard had had other replicas before.
 func nextReplicaIDAfter(rs []Replica) ident.ReplicaID {
 	next := ident.ReplicaID(1)
 	for _, r := range rs {
@@ -90,7 +93,7 @@ func TestPlan_PlacesSpaces(t *testing.T) {
 		boxes   string
 		copies  int
 		current string
-		want    string // "" when nothing changes
+		want    string // "" if nothing should change
 		reason  string
 	}{
 		{"one box", "a@1", 0, "", "1a*", "new"},
@@ -185,8 +188,8 @@ func TestPlan_PlacesCircleShard(t *testing.T) {
 	}
 }
 
-// simCircle is a random circle that lives on: boxes come and go, houses are
-// corrected, limits are changed, and each plan is carried out.
+// simCircle is a randomly evolving circle. Boxes join and leave, houses are corrected, limits
+// change, and each plan is applied.
 type simCircle struct {
 	rng    *rand.Rand
 	boxes  []Box
@@ -215,7 +218,7 @@ func (c *simCircle) addBox() {
 	})
 }
 
-// applyRandomEvent lets something happen.
+// applyRandomEvent makes one random change to the circle.
 func (c *simCircle) applyRandomEvent() {
 	b := &c.boxes[c.rng.IntN(len(c.boxes))]
 	switch c.rng.IntN(7) {
@@ -249,7 +252,7 @@ func (c *simCircle) activeBoxes() map[ident.BoxID]Box {
 	return m
 }
 
-// applyChanges does what the plan says.
+// applyChanges applies a plan and marks all replicas of the changed shards as complete.
 func (c *simCircle) applyChanges(changes []Change) {
 	for _, ch := range changes {
 		i := slices.IndexFunc(c.spaces, func(s Space) bool { return s.ID == ch.Shard })
@@ -261,7 +264,7 @@ func (c *simCircle) applyChanges(changes []Change) {
 	}
 }
 
-// checkChange holds a change against the rules.
+// checkChange verifies that a change obeys the placement rules.
 func (c *simCircle) checkChange(t *testing.T, ch Change) {
 	t.Helper()
 	i := slices.IndexFunc(c.spaces, func(s Space) bool { return s.ID == ch.Shard })
@@ -319,7 +322,8 @@ func (c *simCircle) checkVoters(t *testing.T, replicas, houses int, voters map[i
 	}
 }
 
-// shuffled returns the list in another order, which a plan must not depend on.
+// shuffled returns a copy of list in random order. A plan must not depend on the order of its
+// input.
 func shuffled[T any](rng *rand.Rand, list []T) []T {
 	list = slices.Clone(list)
 	rng.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
@@ -357,7 +361,8 @@ func TestPlan_KeepsInvariantsUnderRandomEvents(t *testing.T) {
 	}
 }
 
-// Losing one box moves only what was on it.
+// TestPlan_MovesOnlyReplicasOfLostBox checks that losing one box moves only the replicas that were
+// on that box.
 func TestPlan_MovesOnlyReplicasOfLostBox(t *testing.T) {
 	for seed := range uint64(100) {
 		c := newSimCircle(seed)
@@ -365,7 +370,7 @@ func TestPlan_MovesOnlyReplicasOfLostBox(t *testing.T) {
 			c.addBox()
 		}
 		for i := range c.boxes {
-			c.boxes[i].House = ident.HouseID(c.boxes[i].ID) // so that no copy is out of place
+			c.boxes[i].House = ident.HouseID(c.boxes[i].ID) // one house per box, so that no replica is misplaced
 		}
 		c.applyChanges(Plan(c.boxes, c.spaces))
 		gone := &c.boxes[c.rng.IntN(len(c.boxes))]
@@ -392,7 +397,7 @@ func TestPlan_MovesOnlyReplicasOfLostBox(t *testing.T) {
 	}
 }
 
-// What a plan adds to a box fits into what its keeper gave.
+// TestPlan_StaysWithinQuota checks that the data a plan adds to a box fits in the keeper's quota.
 func TestPlan_StaysWithinQuota(t *testing.T) {
 	for seed := range uint64(100) {
 		c := newSimCircle(seed)

@@ -6,9 +6,9 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// bloomFilter is the set of chunks that something needs, in little memory (Bloom, 1970):
-// it never forgets one, and takes one in a thousand for needed that is not. Every
-// sweep has a seed of its own, so that it is another one each time.
+// bloomFilter is a compact set of the needed chunks (Bloom, 1970). It has no false negatives, and
+// it reports about one in a thousand unneeded chunks as needed. Each sweep uses a new seed, so the
+// false positives differ between sweeps.
 type bloomFilter struct {
 	seed maphash.Seed
 	bits []uint64
@@ -19,12 +19,13 @@ const (
 	bloomHashCount    = 6
 )
 
-// newBloomFilter returns an empty set with room for about n chunks.
+// newBloomFilter returns an empty filter that is sized for about n chunks.
 func newBloomFilter(n int) *bloomFilter {
 	return &bloomFilter{maphash.MakeSeed(), make([]uint64, max(n, 64)*bloomBitsPerChunk/64)}
 }
 
-// forEachBit calls fn with each place of h until it returns false.
+// forEachBit calls fn for each bit position of h until fn returns false. It reports whether all
+// calls returned true.
 func (m *bloomFilter) forEachBit(h chunk.Hash, fn func(word *uint64, bit uint64) bool) bool {
 	sum := maphash.Bytes(m.seed, h[:])
 	a, b := sum>>32, sum|1

@@ -9,17 +9,19 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// SurveyFunc tells each chunk that is needed here, once for each use, and each that those rely on
-// to whom chunks are leased. It returns who of them could not be asked. An error says that it is not known.
+// SurveyFunc reports the chunks that are in use. It calls visit once for each reference to a chunk
+// on this box, and for each chunk that a lease holder still relies on. It returns the lease holders
+// that could not be asked. An error means that the set of chunks in use is unknown.
 type SurveyFunc func(ctx context.Context, visit func(chunk.Hash)) (unresponsive chunk.HolderSet, err error)
 
-// CollectNow removes at once what a survey does not tell of, but for what is leased to the silent. It
-// returns how many more chunks it spared, because somebody came to rely on them meanwhile.
+// CollectNow immediately removes the chunks that survey does not report, except for those leased to
+// a holder that did not respond. It returns the number of further chunks that it spared because
+// they came into use in the meantime.
 func (c *Collector) CollectNow(ctx context.Context, survey SurveyFunc) (spared int, err error) {
-	watch := c.cfg.Chunks.WatchUsage() // first: who relies on a chunk is in the survey, or seen here
+	watch := c.cfg.Chunks.WatchUsage() // start first, so that every use shows up in the survey or in the watch
 	defer watch.Stop()
 	n, _ := c.cfg.Chunks.Usage()
-	needed := newBloomFilter(2*n + 4096) // roomy: for each chunk that stays by chance, somebody's file may go
+	needed := newBloomFilter(2*n + 4096) // oversized: each false positive may cause a user's trashed file to be purged
 	unresponsive, err := survey(ctx, needed.add)
 	if err != nil {
 		return 0, fmt.Errorf("what is needed is not known: %w", err)
@@ -46,7 +48,7 @@ func (c *Collector) CollectNow(ctx context.Context, survey SurveyFunc) (spared i
 	return spared, ctx.Err()
 }
 
-// removableChunks returns the chunks that may go at once.
+// removableChunks returns the chunks that may be removed immediately.
 func (c *Collector) removableChunks(ctx context.Context, needed *bloomFilter) (hs []chunk.Hash, err error) {
 	for h := range c.cfg.Chunks.All() {
 		if ctx.Err() != nil {

@@ -1,13 +1,18 @@
-// Package gc removes the chunks that nothing needs any more.
+// Package gc removes the chunks (content-addressed pieces of files) that are no longer needed.
 //
-// A sweep asks what is needed, condemns the other chunks, and removes those that
-// have been condemned for a week of running time and are not needed by this sweep
-// either; of a day, while the disk is full. Between the question and the removal somebody may come to rely on a
-// chunk: then the chunk store has rescued it, and does not remove it (see
-// chunk.Store.RemoveGarbage). It does not know what needs chunks, nor when that can be
-// known: both are told to it.
+// A sweep asks which chunks are needed and condemns the others, which marks them for removal. It
+// removes a chunk that is still not needed after it has been condemned for a grace period. The
+// grace period is a week of running time, or a day while the disk is full. A chunk may come into
+// use between the query and the removal. The chunk store then rescues the chunk and refuses to
+// remove it (see [chunk.Store.RemoveGarbage]). A chunk is also kept while it is leased, which means
+// that this box has promised another box to keep it.
 //
-// Where room is needed now, Clear asks everybody instead of waiting, and a Scale says what else would make some.
+// The package does not know what references chunks, or when the set of references can be
+// determined. The caller provides both through [Config].
+//
+// When disk space is needed immediately, [Collector.CollectNow] asks all users of chunks instead of
+// waiting for the grace period. A [ReclaimEstimator] computes which further deletions would free
+// space.
 package gc
 
 import (
@@ -21,55 +26,58 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// What stands for the zero values of Config.
+// Defaults for the zero values of [Config], and the shortened grace period.
 const (
 	DefaultGracePeriod   = 7 * 24 * time.Hour
 	DefaultSweepInterval = 6 * time.Hour
-	// DiskFullGracePeriod is what is left of a longer grace while the disk is full.
+	// DiskFullGracePeriod is the upper limit on the grace period while the disk is full.
 	DiskFullGracePeriod = 24 * time.Hour
 )
 
-// Config says what a Collector works with. Chunks, Needed, Blocked, Now and Logger are needed.
+// Config configures a [Collector]. Chunks, ListNeeded, CheckBlocked, Now and Logger are required.
 type Config struct {
 	Chunks *chunk.Store
-	// ListNeeded tells each chunk that something here needs; what is upstream comes
-	// first: a write is in a journal, then in a log, then in a catalog. An error
-	// says that it is not known: then nothing is touched.
+	// ListNeeded calls visit for each chunk that is needed on this box. It must read the sources in
+	// the order in which a write passes through them: the journal, then the log, then the catalog.
+	// An error means that the set of needed chunks is unknown, and the sweep then changes nothing.
 	ListNeeded func(ctx context.Context, visit func(chunk.Hash)) error
-	// CheckBlocked says why nothing may go now; nil: it may.
+	// CheckBlocked returns the reason why no chunk may be removed now, or nil if removal is
+	// allowed.
 	CheckBlocked func(ctx context.Context) error
-	// Now is a clock that counts running time only, in milliseconds.
+	// Now returns the time in milliseconds on a clock that advances only while the box runs.
 	Now    func() int64
 	Logger *slog.Logger
-	// IsDiskFull reports whether the disk takes nothing new; nil: it never is. Then uploads that
-	// were left and never got a name make room sooner.
+	// IsDiskFull reports whether the disk accepts no new data. A full disk shortens the grace
+	// period, so that abandoned uploads that never became files are removed sooner. If the function
+	// is nil, the disk is never considered full.
 	IsDiskFull func() bool
-	// MustRetain returns those of some chunks, which are sorted and not needed, that must not go before their time; nil: none.
+	// MustRetain is given a sorted list of unneeded chunks and returns those that must not be
+	// removed before their grace period ends. If the function is nil, no chunks are retained.
 	MustRetain func(ctx context.Context, unneeded []chunk.Hash) (map[chunk.Hash]bool, error)
 
-	GracePeriod   time.Duration // running time for which nothing must need a chunk; 0: DefaultGracePeriod
-	SweepInterval time.Duration // from sweep to sweep; 0: DefaultSweepInterval
+	GracePeriod   time.Duration // running time for which a chunk must be unneeded; 0 means DefaultGracePeriod
+	SweepInterval time.Duration // time between sweeps; 0 means DefaultSweepInterval
 }
 
-// Collector removes garbage. Its methods are safe for concurrent use.
+// Collector removes unneeded chunks. Its methods are safe for concurrent use.
 type Collector struct {
 	cfg Config
 
-	sweepMu sync.Mutex // one Sweep at a time
+	sweepMu sync.Mutex // serializes calls to Sweep
 
-	mu     sync.Mutex // guards what follows
+	mu     sync.Mutex // guards the fields below
 	status Status
 }
 
-// Status is what the last sweep came to.
+// Status describes the result of the last sweep.
 type Status struct {
-	PendingChunks int    // chunks that nothing seems to need, and that still wait
-	RemovedChunks int    // since the start
-	BlockedReason string // why the last sweep did nothing; empty when it did
-	LastSweepTime int64  // running time of the last one that did; zero: none since the start
+	PendingChunks int    // apparently unneeded chunks that are still in their grace period
+	RemovedChunks int    // chunks removed since the process started
+	BlockedReason string // why the last sweep did nothing; empty if it completed
+	LastSweepTime int64  // running time of the last completed sweep; zero if none since the start
 }
 
-// New returns a Collector.
+// New returns a [Collector] with the given configuration.
 func New(cfg Config) *Collector {
 	if cfg.GracePeriod == 0 {
 		cfg.GracePeriod = DefaultGracePeriod
@@ -80,14 +88,14 @@ func New(cfg Config) *Collector {
 	return &Collector{cfg: cfg}
 }
 
-// Status returns what the last sweep came to.
+// Status returns the result of the last sweep.
 func (c *Collector) Status() Status {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.status
 }
 
-// Run sweeps again and again until ctx ends, and returns nil.
+// Run sweeps periodically until ctx is canceled, and then returns nil.
 func (c *Collector) Run(ctx context.Context) error {
 	tick := time.NewTicker(c.cfg.SweepInterval)
 	defer tick.Stop()
@@ -103,8 +111,8 @@ func (c *Collector) Run(ctx context.Context) error {
 	}
 }
 
-// Sweep looks once, and removes what has waited for long enough. It returns why it
-// could not.
+// Sweep runs one collection pass and removes the chunks whose grace period has expired. It returns
+// an error if the pass was blocked or failed.
 func (c *Collector) Sweep(ctx context.Context) error {
 	c.sweepMu.Lock()
 	defer c.sweepMu.Unlock()
@@ -149,7 +157,7 @@ func (c *Collector) sweep(ctx context.Context) (removed, waiting int, err error)
 	return removed, plan.inGracePeriod + len(plan.toCondemn), err
 }
 
-// gracePeriod is for how long nothing must need a chunk before it goes.
+// gracePeriod returns how long a chunk must be unneeded before it is removed.
 func (c *Collector) gracePeriod() time.Duration {
 	if c.cfg.IsDiskFull != nil && c.cfg.IsDiskFull() {
 		return min(c.cfg.GracePeriod, DiskFullGracePeriod)
@@ -157,7 +165,7 @@ func (c *Collector) gracePeriod() time.Duration {
 	return c.cfg.GracePeriod
 }
 
-// sweepPlan is what a sweep does with the chunks that are here.
+// sweepPlan groups the stored chunks by the action that a sweep takes on them.
 type sweepPlan struct {
 	toRescue, toCondemn, toRemove []chunk.Hash
 	inGracePeriod                 int
@@ -174,7 +182,7 @@ func (c *Collector) classifyChunks(ctx context.Context, needed *bloomFilter, now
 			if since > 0 {
 				f.toRescue = append(f.toRescue, h)
 			}
-		case since > now: // the clock began anew
+		case since > now: // the running-time clock was reset
 			f.toRescue, f.toCondemn = append(f.toRescue, h), append(f.toCondemn, h)
 		case since == 0:
 			f.toCondemn = append(f.toCondemn, h)
@@ -187,6 +195,8 @@ func (c *Collector) classifyChunks(ctx context.Context, needed *bloomFilter, now
 	return f
 }
 
+// removeExpired removes the expired chunks, except for those that were rescued or leased in the
+// meantime.
 func (c *Collector) removeExpired(ctx context.Context, expired []chunk.Hash, since int64) (removed int, err error) {
 	for _, h := range expired {
 		if err := ctx.Err(); err != nil {

@@ -36,7 +36,7 @@ func TestBloomFilter_HasNoFalseNegatives(t *testing.T) {
 	}
 }
 
-// testEnv is a box as a Collector sees it, and what is true of it.
+// testEnv simulates a box for a [Collector] and tracks which chunks are really needed.
 type testEnv struct {
 	t           *testing.T
 	seed        uint64
@@ -44,20 +44,20 @@ type testEnv struct {
 	disk        *vfstest.Disk
 	store       *chunk.Store
 	collector   *Collector
-	runningTime int64 // milliseconds
-	wallTime    int64 // milliseconds; it jumps
+	runningTime int64 // in milliseconds
+	wallTime    int64 // in milliseconds; may jump
 
 	chunkData    map[chunk.Hash][]byte
-	catalogRefs  map[chunk.Hash]bool // as of the last applied entry
-	logRefs      map[chunk.Hash]bool // entries that are not applied
+	catalogRefs  map[chunk.Hash]bool // chunks referenced as of the last applied entry
+	logRefs      map[chunk.Hash]bool // chunks of entries that are not applied yet
 	journalRefs  map[chunk.Hash]bool
-	uploadRefs   map[chunk.Hash]bool // in flight: lost by a crash
+	uploadRefs   map[chunk.Hash]bool // chunks of running uploads; lost in a crash
 	leaseExpiry  map[chunk.Hash]int64
-	lastNeededAt map[chunk.Hash]int64 // running time of the last moment at which it was needed
+	lastNeededAt map[chunk.Hash]int64 // running time at which each chunk was last needed
 	blockedErr   error
-	duringSweep  func() // happens between the question and the removal
-	omittedRoot  string // the mutant: what Needed leaves out
-	listingFails bool   // Needed cannot know
+	duringSweep  func() // runs between listing the needed chunks and removal
+	omittedRoot  string // injected bug: the root set that listNeeded omits
+	listingFails bool   // makes listNeeded return an error
 }
 
 var errPowerLoss = errors.New("the power went")
@@ -94,7 +94,7 @@ func (w *testEnv) openStore() {
 				w.duringSweep()
 			}
 			if w.store != store {
-				return errPowerLoss // this sweep ends with its process
+				return errPowerLoss // the simulated crash ends this sweep
 			}
 			return w.blockedErr
 		},
@@ -119,7 +119,7 @@ func (w *testEnv) listNeeded(_ context.Context, visit func(chunk.Hash)) error {
 	return nil
 }
 
-// isNeeded is the truth.
+// isNeeded reports whether a chunk is really needed, regardless of what the collector is told.
 func (w *testEnv) isNeeded(h chunk.Hash) bool {
 	for _, set := range w.rootSets() {
 		if set[h] {
@@ -129,25 +129,25 @@ func (w *testEnv) isNeeded(h chunk.Hash) bool {
 	return w.leaseExpiry[h] > w.wallTime
 }
 
-// applyRandomEvent does one thing that may happen on a box.
+// applyRandomEvent simulates one random event on the box.
 func (w *testEnv) applyRandomEvent() {
 	body := fmt.Appendf(nil, "chunk %d", w.rng.IntN(12))
 	h := chunk.Sum(body)
 	switch w.rng.IntN(12) {
-	case 0, 1: // somebody uploads
+	case 0, 1: // a user uploads a chunk
 		if _, err := w.store.Put(body); err != nil {
 			w.t.Fatal(err)
 		}
 		w.chunkData[h], w.uploadRefs[h] = body, true
-	case 2: // what was uploaded is written
+	case 2: // uploads become writes in the journal
 		moveRandomChunks(w.rng, w.uploadRefs, w.journalRefs)
 	case 3:
 		moveRandomChunks(w.rng, w.journalRefs, w.logRefs)
 	case 4:
 		moveRandomChunks(w.rng, w.logRefs, w.catalogRefs)
-	case 5: // purged
+	case 5: // files are purged
 		moveRandomChunks(w.rng, w.catalogRefs, map[chunk.Hash]bool{})
-	case 6: // another box asks whether it is here, and relies on the answer
+	case 6: // another box leases a chunk and relies on the answer
 		have, err := w.store.Lease([]chunk.Hash{h}, w.wallTime+7*24*hourMillis)
 		if err != nil {
 			w.t.Fatal(err)
@@ -155,25 +155,25 @@ func (w *testEnv) applyRandomEvent() {
 		if have[0] {
 			w.leaseExpiry[h] = w.wallTime + 7*24*hourMillis
 		}
-	case 7: // an entry names what was found here
+	case 7: // a log entry references a chunk that was found on disk
 		if w.store.Has(h) {
 			w.logRefs[h] = true
 		}
-	case 8: // the power goes; what was in flight is gone
+	case 8: // the power fails and running uploads are lost
 		w.disk.Restart()
 		clear(w.uploadRefs)
 		w.openStore()
-	case 9: // the clock on the wall jumps
+	case 9: // the wall clock jumps
 		w.wallTime += (w.rng.Int64N(400) - 100) * 24 * hourMillis
 	default:
 		d := w.rng.Int64N(60) * hourMillis
 		w.runningTime, w.wallTime = w.runningTime+d, w.wallTime+d
 	}
-	// A lease that has ended does not begin again when the clock on the wall jumps back.
+	// An expired lease stays expired when the wall clock jumps back.
 	maps.DeleteFunc(w.leaseExpiry, func(_ chunk.Hash, end int64) bool { return end <= w.wallTime })
 }
 
-// moveRandomChunks moves a few.
+// moveRandomChunks moves each chunk from one set to the other with a probability of one half.
 func moveRandomChunks(rng *rand.Rand, from, to map[chunk.Hash]bool) {
 	for _, h := range sortedHashes(from) {
 		if rng.IntN(2) == 0 {
@@ -195,7 +195,8 @@ func sortedHashes(set map[chunk.Hash]bool) (hs []chunk.Hash) {
 	return hs
 }
 
-// checkInvariants returns what is needed and not here, or was removed too early.
+// checkInvariants returns an error if a needed chunk is missing or a chunk was removed before its
+// grace period ended.
 func (w *testEnv) checkInvariants() error {
 	for h, body := range w.chunkData {
 		if w.isNeeded(h) {
@@ -215,7 +216,8 @@ func (w *testEnv) checkInvariants() error {
 	return nil
 }
 
-// simulate lets things happen between, before and after sweeps, and returns the first lie.
+// simulate simulates random events before, during and after sweeps. It returns the first invariant
+// violation.
 func (w *testEnv) simulate(steps int) error {
 	w.duringSweep = func() {
 		for range w.rng.IntN(3) {
@@ -245,8 +247,9 @@ func (w *testEnv) simulate(steps int) error {
 	return nil
 }
 
-// Whatever happens, nothing goes that anything needs, or needed within a week of
-// running time; and in the end all garbage goes.
+// TestSweep_RemovesOnlyGarbage checks under random events that no chunk is removed while it is
+// needed or within a week of running time afterwards. It also checks that all garbage is eventually
+// removed.
 func TestSweep_RemovesOnlyGarbage(t *testing.T) {
 	removed, seeds := 0, uint64(120)
 	if !testtier.Long {
@@ -259,7 +262,7 @@ func TestSweep_RemovesOnlyGarbage(t *testing.T) {
 		}
 		w.duringSweep, w.blockedErr, w.listingFails = nil, nil, false
 		clear(w.uploadRefs)
-		for range 6 { // one in a thousand is taken for needed, another each time
+		for range 6 { // each sweep has different false positives, about one in a thousand
 			w.runningTime += 8 * 24 * hourMillis
 			w.wallTime += 1000 * 24 * hourMillis
 			if err := w.collector.Sweep(t.Context()); err != nil {
@@ -281,7 +284,8 @@ func TestSweep_RemovesOnlyGarbage(t *testing.T) {
 	}
 }
 
-// Each of these mistakes is caught by the test above.
+// TestSimulation_DetectsOmittedRoots checks that the simulation in the previous test detects a
+// collector that ignores any one of the root sets.
 func TestSimulation_DetectsOmittedRoots(t *testing.T) {
 	for _, omitted := range []string{"upload", "journal", "log", "catalog"} {
 		caught := false
@@ -299,7 +303,8 @@ func TestSimulation_DetectsOmittedRoots(t *testing.T) {
 	}
 }
 
-// A clock that begins anew makes garbage wait, not go.
+// TestSweep_RestartsGracePeriodAfterClockReset checks that a reset of the running-time clock
+// restarts the grace period instead of causing early removal.
 func TestSweep_RestartsGracePeriodAfterClockReset(t *testing.T) {
 	w := newTestEnv(t, 1)
 	w.runningTime = 1000 * 24 * hourMillis
@@ -325,7 +330,8 @@ func TestSweep_RestartsGracePeriodAfterClockReset(t *testing.T) {
 	}
 }
 
-// Rule: on a full disk, what nobody needs makes room after a day, and on any other after a week.
+// TestSweep_ShortensGracePeriodOnFullDisk checks that an unneeded chunk is removed after a day if
+// the disk is full, and is kept longer otherwise.
 func TestSweep_ShortensGracePeriodOnFullDisk(t *testing.T) {
 	w := newTestEnv(t, 1)
 	full := false

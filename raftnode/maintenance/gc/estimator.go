@@ -6,26 +6,28 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// ReclaimEstimator weighs what would be free if things ended, one after the other. A chunk is free with
-// the last thing that has it, and never while anything else needs it. First the things are
-// put on it, then it hears what is needed. The zero value is empty.
+// ReclaimEstimator computes how much disk space would be freed by deleting a sequence of candidates
+// in order. A chunk is freed together with the last candidate that references it, and only if
+// nothing else references it. Callers first add all candidates and then record all chunk
+// references. The zero value is an empty estimator.
 type ReclaimEstimator struct {
 	candidates  []DeletionCandidate
 	refsByChunk map[chunk.Hash]chunkRefs
 }
 
-// DeletionCandidate is something that may end.
+// DeletionCandidate is an item that may be deleted, such as a file in the trash.
 type DeletionCandidate struct {
-	Chunks      []chunk.Hash // once for each use
-	InlineBytes int64        // bytes that it has outside of chunks
+	Chunks      []chunk.Hash // one element for each reference
+	InlineBytes int64        // bytes stored outside of chunks
 }
 
+// chunkRefs tracks the references to a chunk that at least one candidate uses.
 type chunkRefs struct {
-	lastCandidate int32 // thing that has the chunk
-	externalRefs  int32 // all uses less those of the things
+	lastCandidate int32 // index of the last candidate that references the chunk
+	externalRefs  int32 // all references minus those from candidates
 }
 
-// AddCandidate puts the next thing on the scale.
+// AddCandidate appends the next deletion candidate.
 func (s *ReclaimEstimator) AddCandidate(t DeletionCandidate) {
 	if s.refsByChunk == nil {
 		s.refsByChunk = map[chunk.Hash]chunkRefs{}
@@ -36,7 +38,8 @@ func (s *ReclaimEstimator) AddCandidate(t DeletionCandidate) {
 	s.candidates = append(s.candidates, t)
 }
 
-// RecordReference hears of one use of a chunk; those by the things are among them.
+// RecordReference records one reference to a chunk. The caller must report all references,
+// including those from the candidates.
 func (s *ReclaimEstimator) RecordReference(h chunk.Hash) {
 	if sh, ok := s.refsByChunk[h]; ok {
 		sh.externalRefs++
@@ -44,9 +47,10 @@ func (s *ReclaimEstimator) RecordReference(h chunk.Hash) {
 	}
 }
 
-// SelectCandidates returns the numbers of the first things that free want bytes, or as many as they can, and
-// how many bytes all things would free. Things that add nothing are left out, and so are those
-// without chunks where the others are enough. size says what removing a chunk frees.
+// SelectCandidates returns the indexes of the first candidates that together free want bytes, or as
+// many bytes as they can. It also returns the number of bytes that deleting all candidates would
+// free. Candidates that free nothing are omitted. Candidates without chunks are also omitted if the
+// others free enough. The size function returns the number of bytes that removing a chunk frees.
 func (s *ReclaimEstimator) SelectCandidates(want int64, size func(chunk.Hash) int64) (chosen []int, total int64) {
 	gains := make([]int64, len(s.candidates))
 	free := map[chunk.Hash]bool{}

@@ -8,7 +8,7 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// Reset has the ledger know of nobody's bytes.
+// Reset discards all usage that the ledger has recorded.
 func (l *Ledger) Reset() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -16,7 +16,8 @@ func (l *Ledger) Reset() {
 	l.isCounted, l.lastSatisfiedQuota = false, 0
 }
 
-// SetEstimates takes the sizes of people's spaces for what they have here, until all is counted.
+// SetEstimates uses the sizes of each user's spaces as an estimate of that user's usage on this
+// box. It does nothing once a full count has finished.
 func (l *Ledger) SetEstimates(sizes map[ident.AccountID]int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -28,13 +29,15 @@ func (l *Ledger) SetEstimates(sizes map[ident.AccountID]int64) {
 	}
 }
 
-// ChunkWalker tells the chunks of a person's spaces, and returns the bytes of their small files, which lie in the states.
+// ChunkWalker calls visit for each chunk in a user's spaces. It returns the total size of the
+// user's small files, which are stored inline in the shard states.
 type ChunkWalker func(visit func(chunk.Hash)) (inline int64, err error)
 
-// CountAccount looks what a person has here. A chunk counts once, however many of their files and spaces have it.
+// CountAccount measures the usage of one account on this box. Each chunk counts once, however many
+// of the account's files and spaces reference it.
 func (l *Ledger) CountAccount(account ident.AccountID, walk ChunkWalker) error {
 	var sum int64
-	seen := map[[8]byte]bool{} // two that begin alike count as one: no harm
+	seen := map[[8]byte]bool{} // keyed by hash prefix; a collision harmlessly counts two chunks as one
 	inline, err := walk(func(h chunk.Hash) {
 		if seen[[8]byte(h[:8])] {
 			return
@@ -57,7 +60,7 @@ func (l *Ledger) CountAccount(account ident.AccountID, walk ChunkWalker) error {
 	return nil
 }
 
-// PrunePending forgets the loose chunks that were removed.
+// PrunePending forgets the pending chunks that have been removed from the store.
 func (l *Ledger) PrunePending() {
 	l.mu.Lock()
 	hs := slices.Collect(maps.Keys(l.pendingChunks))
@@ -70,8 +73,11 @@ func (l *Ledger) PrunePending() {
 	}
 }
 
-// FinishCount ends a round in which these people, and the store itself, were counted; all others have nothing here.
-// A figure that is not exceeded holds from now on. Small files and garbage do not exceed it: no bound keeps them out.
+// FinishCount ends a counting pass in which the given accounts and the store itself were counted.
+// All other accounts are taken to have no usage on this box.
+//
+// If usage is within the total quota for other users, that quota is enforced from now on. Small
+// files and garbage are left out of this comparison, because no limit keeps them off the disk.
 func (l *Ledger) FinishCount(t Policy, accounts []ident.AccountID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -11,42 +11,45 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// maxConcurrentWrites is more than the chunks that are ever written side by side.
+// maxConcurrentWrites is the capacity of the write semaphore. It exceeds the number of chunks that
+// are ever written concurrently.
 const maxConcurrentWrites = 1 << 20
 
-// Ledger knows whose the bytes of one chunk store are. Nothing of it is stored: it is counted after each start.
-// Its methods are safe for concurrent use.
+// Ledger tracks which account each byte in a chunk store belongs to. Nothing is persisted, so usage
+// is counted again after each start. Its methods are safe for concurrent use.
 type Ledger struct {
 	chunks *chunk.Store
 
-	writeSem      *semaphore.Weighted // see Admit
-	inFlightBytes atomic.Int64        // bytes of others that are being written
+	writeSem      *semaphore.Weighted // see AdmitChunk
+	inFlightBytes atomic.Int64        // bytes that are being written for other users
 
-	mu                 sync.Mutex // guards what follows
+	mu                 sync.Mutex // guards the fields below
 	countedUsage       map[ident.AccountID]accountUsage
-	pendingChunks      map[chunk.Hash]pendingChunk // stored since, and not found in a space yet
+	pendingChunks      map[chunk.Hash]pendingChunk // chunks stored since the last count and not yet found in a space
 	pendingBytes       map[ident.AccountID]int64
-	isCounted          bool  // named was counted, not guessed
-	lastSatisfiedQuota int64 // the last figure of Given that others were found within
+	isCounted          bool  // countedUsage holds real counts, not estimates
+	lastSatisfiedQuota int64 // the last total quota that other users were found to be within
 }
 
-// accountUsage is what the spaces of one person have here.
+// accountUsage is the number of bytes that the spaces of one account use on this box.
 type accountUsage struct{ chunkBytes, inlineBytes int64 }
 
+// pendingChunk records the account and size of a chunk that no count has found in a space yet.
 type pendingChunk struct {
 	account ident.AccountID
 	size    int64
 }
 
-// New returns a Ledger that knows of nobody's bytes.
+// New returns a [Ledger] with no recorded usage.
 func New(chunks *chunk.Store) *Ledger {
 	l := &Ledger{chunks: chunks, writeSem: semaphore.NewWeighted(maxConcurrentWrites)}
 	l.Reset()
 	return l
 }
 
-// DiskCapacity returns the bytes that chunks have and may have, and the keeper's part of them; zeros where that is not known.
-// What other programs have of the disk is no part of it.
+// DiskCapacity returns the number of bytes that chunks use or could use, and the part of that which
+// is reserved for the keeper. Both are zero if the free space is unknown. Disk space used by other
+// programs is not included.
 func (l *Ledger) DiskCapacity(t Policy) (all, reserved int64) {
 	return l.capacityFromFree(t, l.freeBytes())
 }
@@ -64,7 +67,8 @@ func (l *Ledger) capacityFromFree(t Policy, free int64) (all, reserved int64) {
 	return all, reserved
 }
 
-// RemainingFor returns a person's room. Who is not known, "", has that of others without a bound of their own.
+// RemainingFor returns the space that an account may still use. An unknown account is passed as ""
+// and is treated like a user other than the keeper who has no individual quota.
 func (l *Ledger) RemainingFor(t Policy, account ident.AccountID) Remaining {
 	free := l.freeBytes()
 	remaining := Remaining{free, LimitDisk, free}
@@ -74,7 +78,7 @@ func (l *Ledger) RemainingFor(t Policy, account ident.AccountID) Remaining {
 	if _, reserved := l.capacityFromFree(t, remaining.Bytes); remaining.Bytes >= chunk.MaxSize {
 		// mutant: others fill the keeper's part
 		remaining = remaining.cappedAt(remaining.Bytes-reserved, LimitKeeperReserve)
-	} else { // the keeper has none either
+	} else { // the disk is full for the keeper too
 		remaining.Bytes -= reserved
 	}
 	l.mu.Lock()
@@ -88,7 +92,7 @@ func (l *Ledger) RemainingFor(t Policy, account ident.AccountID) Remaining {
 	return remaining
 }
 
-// IsAnyUserShort reports whether anybody lacks room for n bytes.
+// IsAnyUserShort reports whether any user has less than n bytes remaining.
 func (l *Ledger) IsAnyUserShort(t Policy, n int64) bool {
 	for account := range t.AccountQuotas {
 		if l.RemainingFor(t, account).Shortfall(n) > 0 {
@@ -98,7 +102,8 @@ func (l *Ledger) IsAnyUserShort(t Policy, n int64) bool {
 	return l.RemainingFor(t, "").Shortfall(n) > 0
 }
 
-// isOthersQuotaEnforced reports whether Given is a bound; until it is counted, it may be one. The caller holds mu.
+// isOthersQuotaEnforced reports whether the total quota for other users is enforced. Before the
+// first count has finished, a quota that is set is assumed to be enforced. The caller must hold mu.
 func (l *Ledger) isOthersQuotaEnforced(t Policy) bool {
 	// mutant: a figure from before holds unconfirmed
 	if t.QuotaConfirmed || !l.isCounted || l.lastSatisfiedQuota == t.OthersQuota {
@@ -111,7 +116,8 @@ func (l *Ledger) bytesUsedBy(account ident.AccountID) int64 {
 	return l.countedUsage[account].chunkBytes + l.countedUsage[account].inlineBytes + l.pendingBytes[account]
 }
 
-// bytesUsedByOthers is all that is not known to be the keeper's, garbage too. The caller holds mu.
+// bytesUsedByOthers returns all bytes that are not known to belong to the keeper, including
+// garbage. The caller must hold mu.
 func (l *Ledger) bytesUsedByOthers(t Policy) int64 {
 	chunks, inline := l.countedBytesOfOthers(t)
 	if !l.isCounted {
@@ -120,6 +126,8 @@ func (l *Ledger) bytesUsedByOthers(t Policy) int64 {
 	return l.nonKeeperChunkBytes(t) + inline
 }
 
+// nonKeeperChunkBytes returns the size of the chunk store minus the keeper's chunks. The caller
+// must hold mu.
 func (l *Ledger) nonKeeperChunkBytes(t Policy) int64 {
 	_, all := l.chunks.CachedUsage()
 	if t.Keeper == "" {
@@ -128,6 +136,8 @@ func (l *Ledger) nonKeeperChunkBytes(t Policy) int64 {
 	return max(0, all-l.countedUsage[t.Keeper].chunkBytes-l.pendingBytes[t.Keeper])
 }
 
+// countedBytesOfOthers sums the counted usage of all accounts except the keeper's. The caller must
+// hold mu.
 func (l *Ledger) countedBytesOfOthers(t Policy) (chunks, inline int64) {
 	for account, h := range l.countedUsage {
 		if !t.isKeeper(account) {
@@ -146,15 +156,18 @@ func (l *Ledger) pendingBytesOfOthers(t Policy) (bytes int64) {
 	return bytes
 }
 
-// OthersUsage is how the room that a keeper gives is used.
+// OthersUsage describes how much of the total quota for other users is in use.
 type OthersUsage struct {
-	// UsedBytes is the bytes that count against it; Loose of them are on their way into a space, or were.
+	// UsedBytes is the number of bytes that count against the quota. PendingBytes is the part of it
+	// that was stored for a space but is not referenced by one.
 	UsedBytes, PendingBytes int64
-	// QuotaUnconfirmed says that the figure is exceeded and bounds nothing.
+	// QuotaUnconfirmed reports that the quota is exceeded and is not enforced, because the keeper
+	// has not confirmed it.
 	QuotaUnconfirmed bool
 }
 
-// UsageByOthers returns that; false while it is not counted.
+// UsageByOthers returns the usage of the total quota for other users. It returns false until a
+// count has finished.
 func (l *Ledger) UsageByOthers(t Policy) (OthersUsage, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -164,8 +177,9 @@ func (l *Ledger) UsageByOthers(t Policy) (OthersUsage, bool) {
 	return OthersUsage{l.bytesUsedByOthers(t), l.pendingBytesOfOthers(t), t.OthersQuota > 0 && !l.isOthersQuotaEnforced(t)}, true
 }
 
-// AdmitChunk is a chunk.WriteGate for a person's chunk. Near the end of the room one is written at a time: else each would
-// count on the same bytes, or count another's twice.
+// AdmitChunk implements a [chunk.WriteGate] for a chunk of the given account. Near the limit it
+// admits one chunk at a time. Concurrent writers would otherwise rely on the same free bytes, or
+// count each other's bytes twice.
 func (l *Ledger) AdmitChunk(ctx context.Context, t Policy, account ident.AccountID, h chunk.Hash, n int64) (done func(stored bool), err error) {
 	release := func() {}
 	if !t.isKeeper(account) && (t.NeedsAccounting() || t.KeeperReserveDivisor > 0) {
@@ -181,6 +195,8 @@ func (l *Ledger) AdmitChunk(ctx context.Context, t Policy, account ident.Account
 	}, nil
 }
 
+// reserveBytes reserves n bytes for a write. If the concurrent reservations do not all fit, it
+// waits for exclusive access and checks again.
 func (l *Ledger) reserveBytes(ctx context.Context, t Policy, account ident.AccountID, n int64) (release func(), err error) {
 	if err := l.writeSem.Acquire(ctx, 1); err != nil {
 		return nil, err
@@ -209,7 +225,7 @@ func (l *Ledger) addPending(h chunk.Hash, p pendingChunk) {
 	l.pendingBytes[p.account] += p.size
 }
 
-// removePending ends a chunk's being loose. The caller holds mu.
+// removePending removes a chunk from the pending chunks. The caller must hold mu.
 func (l *Ledger) removePending(h chunk.Hash) {
 	if p, ok := l.pendingChunks[h]; ok {
 		l.pendingBytes[p.account] -= p.size

@@ -1,7 +1,10 @@
-// Package quota says how much of a box's disk each person may fill, and keeps count of what they have.
+// Package quota determines how much of a box's disk each user may fill, and tracks how much each
+// user has stored.
 //
-// The keeper of the box is bound by the disk alone. All others together are bound by the room that the keeper
-// gives, and leave the last part of the disk free; each of them may have a bound of their own.
+// The keeper of the box is limited only by the disk. All other users together are limited by a
+// quota that the keeper sets, and they must leave a reserved part of the disk free. Each of them
+// may also have an individual quota. Usage consists of chunks (content-addressed pieces of files)
+// and small files in the user's spaces (file trees).
 package quota
 
 import (
@@ -11,28 +14,31 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// Policy is what a keeper has decided. The zero value bounds nobody.
+// Policy holds the limits that a keeper has set. The zero value limits nobody.
 type Policy struct {
 	Keeper ident.AccountID
-	// OthersQuota is the bytes for all others together; zero: no bound. Unless Confirmed it holds only
-	// from the moment at which they are found to have no more than that.
+	// OthersQuota is the number of bytes for all users other than the keeper together. Zero means
+	// no limit. Unless QuotaConfirmed is set, the quota is enforced only from the moment at which
+	// their usage is found to be within it.
 	OthersQuota    int64
 	QuotaConfirmed bool
-	// AccountQuotas is the bytes for each account that has a bound.
+	// AccountQuotas is the limit in bytes for each account that has an individual quota.
 	AccountQuotas map[ident.AccountID]int64
-	// KeeperReserveDivisor: one byte in so many of the disk is the keeper's alone; zero: none.
+	// KeeperReserveDivisor reserves a fraction of the disk for the keeper: a value of n reserves
+	// one nth. Zero reserves nothing.
 	KeeperReserveDivisor int64
 }
 
-// NeedsAccounting reports whether the terms need to know who has what.
+// NeedsAccounting reports whether enforcing the policy requires tracking the usage of each account.
 func (t Policy) NeedsAccounting() bool { return t.OthersQuota > 0 || len(t.AccountQuotas) > 0 }
 
 func (t Policy) isKeeper(account ident.AccountID) bool { return account != "" && account == t.Keeper }
 
-// LimitKind is what leaves somebody no more room. The numbers are sent.
+// LimitKind identifies the limit that restricts a user's free space. The values are sent to other
+// boxes and must not change.
 type LimitKind uint8
 
-// The bounds.
+// The kinds of limits.
 const (
 	LimitDisk          LimitKind = 1
 	LimitKeeperReserve LimitKind = 2
@@ -40,10 +46,11 @@ const (
 	LimitAccountQuota  LimitKind = 4
 )
 
-// IsQuota reports whether the keeper can lift it with a figure.
+// IsQuota reports whether the limit is a quota, which the keeper can raise.
 func (b LimitKind) IsQuota() bool { return b == LimitOthersQuota || b == LimitAccountQuota }
 
-// The errors of a disk that has room, but not for this person. Each is a chunk.ErrDiskFull.
+// These errors mean that the disk has free space, but not for this user. Each wraps
+// [chunk.ErrDiskFull].
 var (
 	ErrReservedForKeeper = fmt.Errorf("%w but for its keeper's part", chunk.ErrDiskFull)
 	ErrQuotaExceeded     = fmt.Errorf("%w as far as its keeper gives it", chunk.ErrDiskFull)
@@ -59,20 +66,22 @@ func (b LimitKind) exceededError(shortfall int64) error {
 	return fmt.Errorf("%w: %d bytes too many", err, shortfall)
 }
 
-// Remaining is for how many more bytes somebody has room, and by which bound. It is below zero where that is exceeded.
+// Remaining is the number of bytes that a user may still store, together with the limit that
+// determines it. The number is negative if the limit is exceeded.
 type Remaining struct {
 	Bytes     int64
 	LimitedBy LimitKind
-	diskFree  int64 // is left for the keeper
+	diskFree  int64 // free bytes on the disk, which the keeper could use
 }
 
-// unlimitedBytes is the room of a disk that does not tell.
+// unlimitedBytes stands for the free space of a disk that does not report it.
 const unlimitedBytes = 1 << 60
 
-// Shortfall returns how many bytes must go for n more to have room.
+// Shortfall returns the number of bytes that must be freed before n more bytes fit.
 func (l Remaining) Shortfall(n int64) int64 { return max(0, min(n, unlimitedBytes)-l.Bytes) }
 
-// CheckFits returns a chunk.ErrDiskFull when n more bytes are too many. Where the disk itself is too small, no keeper's word is blamed.
+// CheckFits returns an error that wraps [chunk.ErrDiskFull] if n more bytes do not fit. If the disk
+// itself is too small, the error names the disk and not a limit set by the keeper.
 func (l Remaining) CheckFits(n int64) error {
 	shortfall := l.Shortfall(n)
 	switch {
@@ -84,6 +93,7 @@ func (l Remaining) CheckFits(n int64) error {
 	return l.LimitedBy.exceededError(shortfall)
 }
 
+// cappedAt applies a further limit, and returns whichever of the two leaves less space.
 func (l Remaining) cappedAt(bytes int64, by LimitKind) Remaining {
 	if bytes < l.Bytes {
 		return Remaining{bytes, by, l.diskFree}

@@ -16,7 +16,7 @@ const (
 	unitBytes                         = chunk.MaxSize / 4
 )
 
-// testBox has a disk of 100 units.
+// testBox is a ledger with a simulated disk of 100 units.
 type testBox struct {
 	*testing.T
 	*Ledger
@@ -51,7 +51,8 @@ func (b *testBox) putChunk(account ident.AccountID, i, units int) error {
 	return err
 }
 
-// fillUntilRejected returns how many chunks of so many units are taken, and why no more.
+// fillUntilRejected stores chunks of the given size until one is rejected. It returns the number
+// stored and the error.
 func (b *testBox) fillUntilRejected(account ident.AccountID, units int) (n int, err error) {
 	for ; ; n++ {
 		if err := b.putChunk(account, n, units); err != nil {

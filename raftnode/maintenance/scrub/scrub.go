@@ -1,6 +1,9 @@
-// Package scrub reads everything again that a box keeps, before somebody needs it:
-// once a month, so slowly that nobody notices, or at once when somebody asks. Where
-// it is, it remembers across restarts. What it finds, others mend.
+// Package scrub detects corruption by reading all data that a box stores before a user needs it.
+// The data consists of chunks (content-addressed pieces of files) and the state files of the box's
+// replicas.
+//
+// A scrub pass runs once a month, slowly enough not to affect users, or at full speed on request.
+// Its progress is saved across restarts. The package only finds corruption; the caller repairs it.
 package scrub
 
 import (
@@ -17,7 +20,7 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// What stands for the zero values of Config.
+// Defaults for the zero values of [Config].
 const (
 	DefaultInterval      = 30 * 24 * time.Hour
 	DefaultScheduledRate = 256 << 10
@@ -25,87 +28,95 @@ const (
 )
 
 const (
-	dueCheckInterval    = 10 * time.Minute       // whether a round is due
-	checkpointInterval  = 5 * time.Minute        // of a round's position
-	repairBatchSize     = 64                     // damaged chunks
-	diskIdlePeriod      = 250 * time.Millisecond // without people's reading before the next chunk
-	maxIdleWait         = 10 * time.Second       // for calm
-	maxIdleWaitOnDemand = time.Second            // for calm when somebody waits
-	maxCheckpointSize   = 4 << 10                // bytes of the file of the position
+	dueCheckInterval    = 10 * time.Minute       // how often to check whether a pass is due
+	checkpointInterval  = 5 * time.Minute        // how often to save the progress of a pass
+	repairBatchSize     = 64                     // corrupt chunks after which a repair runs
+	diskIdlePeriod      = 250 * time.Millisecond // time without user I/O before the next chunk is read
+	maxIdleWait         = 10 * time.Second       // longest wait for an idle period
+	maxIdleWaitOnDemand = time.Second            // the same during an on-demand pass
+	maxCheckpointSize   = 4 << 10                // size limit of the checkpoint file in bytes
 )
 
-// ChunkStore is what is read again; *chunk.Store is one.
+// ChunkStore is the store whose chunks are verified. [chunk.Store] implements it.
 type ChunkStore interface {
-	// AllAfter visits the chunks above one in the order of their names.
+	// AllAfter iterates over the chunks whose hashes are greater than h, in hash order.
 	AllAfter(h chunk.Hash) iter.Seq[chunk.Hash]
-	// Verify reads one from the disk. chunk.ErrMissing says that it has gone meanwhile.
+	// Verify reads a chunk from the disk and checks it. [chunk.ErrMissing] means that the chunk was
+	// removed in the meantime.
 	Verify(h chunk.Hash) (size int64, err error)
 	Usage() (chunks int, bytes int64)
-	// CachedUsage is the same as far as it is known by now.
+	// CachedUsage returns the number and size of the chunks as far as they have been counted,
+	// without waiting for the disk.
 	CachedUsage() (chunks int, bytes int64)
-	// AccessCount grows when people read or write.
+	// AccessCount returns a counter that increases when users read or write chunks.
 	AccessCount() uint64
 }
 
 var _ ChunkStore = (*chunk.Store)(nil)
 
-// Config says what is scrubbed. Path, Chunks, Lists, Mend and Logger are needed.
+// Config configures a [Scrubber]. CheckpointPath, Chunks, VerifyStateFiles, Repair and Logger are
+// required.
 type Config struct {
-	CheckpointPath string // of the file that remembers the position
+	CheckpointPath string // file that stores the progress
 	Chunks         ChunkStore
-	// VerifyStateFiles checks what is no chunk, and looks for chunks that are missing, at the
-	// beginning of a round: how many lists were read, and were bad.
+	// VerifyStateFiles is called at the start of a pass. It verifies the data that is not stored in
+	// chunks and looks for missing chunks. It returns the number of state files read and the number
+	// that were corrupt.
 	VerifyStateFiles func(ctx context.Context) (read, bad int)
-	// Repair fetches what was found damaged, and returns how many chunks could not be had.
+	// Repair fetches replacements for the chunks that were found corrupt. It returns the number of
+	// chunks that it could not fetch.
 	Repair func(ctx context.Context) (unrepaired int)
 	Logger *slog.Logger
 
-	Now           func() time.Time // the clock on the wall; nil: time.Now
-	Interval      time.Duration    // from the beginning of a round to that of the next; 0: DefaultInterval
-	ScheduledRate int64            // bytes in a second on schedule, more when the round would not end in time; 0: DefaultScheduledRate
-	OnDemandRate  int64            // bytes in a second when somebody waits; 0: DefaultOnDemandRate
+	Now           func() time.Time // wall clock; nil means time.Now
+	Interval      time.Duration    // time between the starts of two passes; 0 means DefaultInterval
+	ScheduledRate int64            // bytes/s of a scheduled pass, raised to finish in time; 0 means DefaultScheduledRate
+	OnDemandRate  int64            // bytes/s while a caller waits; 0 means DefaultOnDemandRate
 }
 
-// PassStats is one time through everything. Times are in milliseconds since the Unix epoch.
+// PassStats holds the statistics of one scrub pass over all data. Times are in milliseconds since
+// the Unix epoch.
 type PassStats struct {
 	StartedAt         int64 `cbor:"1,keyasint,omitempty"`
-	FinishedAt        int64 `cbor:"2,keyasint,omitempty"` // zero: it is not at its end
-	ChunksRead        int   `cbor:"3,keyasint,omitempty"` // read
-	BytesRead         int64 `cbor:"4,keyasint,omitempty"` // read
-	CorruptChunks     int   `cbor:"5,keyasint,omitempty"` // chunks that were damaged
-	UnrepairedChunks  int   `cbor:"6,keyasint,omitempty"` // of them, those that could not be had elsewhere yet
-	StateFilesRead    int   `cbor:"7,keyasint,omitempty"` // state files read
+	FinishedAt        int64 `cbor:"2,keyasint,omitempty"` // zero while the pass is running
+	ChunksRead        int   `cbor:"3,keyasint,omitempty"`
+	BytesRead         int64 `cbor:"4,keyasint,omitempty"`
+	CorruptChunks     int   `cbor:"5,keyasint,omitempty"`
+	UnrepairedChunks  int   `cbor:"6,keyasint,omitempty"` // corrupt chunks not yet available from another box
+	StateFilesRead    int   `cbor:"7,keyasint,omitempty"`
 	CorruptStateFiles int   `cbor:"8,keyasint,omitempty"`
 }
 
-// Status is where the scrub is.
+// Status describes the progress of scrubbing.
 type Status struct {
-	CurrentPass    PassStats `cbor:"1,keyasint"`           // under way; the zero value between rounds
-	LastPass       PassStats `cbor:"2,keyasint"`           // the last one that came to its end; the zero value: none yet
-	TotalBytes     int64     `cbor:"3,keyasint,omitempty"` // bytes of all chunks
-	FirstStartedAt int64     `cbor:"4,keyasint,omitempty"` // when this box scrubbed first, or began to wait for it
+	CurrentPass    PassStats `cbor:"1,keyasint"`           // the running pass; zero between passes
+	LastPass       PassStats `cbor:"2,keyasint"`           // the last completed pass; zero if there is none
+	TotalBytes     int64     `cbor:"3,keyasint,omitempty"` // size of all chunks
+	FirstStartedAt int64     `cbor:"4,keyasint,omitempty"` // when this box first scrubbed or began waiting to
 }
 
-// checkpoint is what the file remembers.
+// checkpoint is the content of the checkpoint file.
 type checkpoint struct {
 	Status
-	LastChunk chunk.Hash `cbor:"9,keyasint"` // the last chunk that was read in Round
+	LastChunk chunk.Hash `cbor:"9,keyasint"` // the last chunk read in the current pass
 }
 
-// Scrubber reads everything again. Its methods are safe for concurrent use.
+// Scrubber verifies all stored data periodically and on demand. Its methods are safe for concurrent
+// use.
 type Scrubber struct {
 	cfg           Config
-	passRequested chan struct{} // has a token when somebody asked for a round at once
+	passRequested chan struct{} // holds a token when an on-demand pass was requested
 
-	mu               sync.Mutex // guards what follows
+	mu               sync.Mutex // guards the fields below
 	progress         checkpoint
-	onDemandWaiters  int           // callers of ScrubNow
-	passEnded        chan struct{} // closed and renewed when a round ends
-	onDemandFinished int           // rounds that somebody asked for and that ended
-	onDemandStarted  int           // of those that were begun
+	onDemandWaiters  int           // number of callers waiting in ScrubNow
+	passEnded        chan struct{} // closed and replaced when a pass ends
+	onDemandFinished int           // sequence number of the last completed on-demand pass
+	onDemandStarted  int           // number of on-demand passes started
 }
 
-// Open takes up where the file left off. A file that cannot be read begins anew.
+// Open returns a [Scrubber] that resumes from the checkpoint file. If the file cannot be read,
+// scrubbing starts from the beginning.
 func Open(cfg Config) *Scrubber {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
@@ -140,7 +151,7 @@ func decodeCheckpoint(b []byte) (p checkpoint, err error) {
 	return p, nil
 }
 
-// Status returns where the scrub is.
+// Status returns the progress of scrubbing.
 func (s *Scrubber) Status() Status {
 	_, total := s.cfg.Chunks.CachedUsage()
 	s.mu.Lock()
@@ -150,8 +161,8 @@ func (s *Scrubber) Status() Status {
 	return st
 }
 
-// Run scrubs on schedule until ctx ends, and returns nil. The first round is due
-// at once: a card may be old when it is new here.
+// Run scrubs on schedule until ctx is canceled, and then returns nil. The first pass is due
+// immediately, because an SD card that is new to this box may already be old.
 func (s *Scrubber) Run(ctx context.Context) error {
 	tick := time.NewTicker(dueCheckInterval)
 	defer tick.Stop()
@@ -173,8 +184,8 @@ func (s *Scrubber) Run(ctx context.Context) error {
 	}
 }
 
-// isPassDue reports whether a round is under way or should begin. A clock that jumped
-// back before the last one does not keep the next one waiting for longer than Every.
+// isPassDue reports whether a pass is running or should start. If the clock has jumped back to
+// before the last pass, the next pass is still delayed by at most the configured interval.
 func (s *Scrubber) isPassDue() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -185,9 +196,9 @@ func (s *Scrubber) isPassDue() bool {
 	return s.progress.CurrentPass.StartedAt != 0 || now-s.progress.LastPass.StartedAt >= s.cfg.Interval.Milliseconds()
 }
 
-// ScrubNow goes through everything from the beginning, fast, and returns what came
-// of it; tell, unless nil, hears every second where it is. When ctx ends, the round goes on
-// at the pace of the schedule.
+// ScrubNow starts a new pass from the beginning at the on-demand rate, waits for it, and returns
+// its statistics. If onProgress is not nil, it is called with the status once a second. If ctx is
+// canceled, the pass continues at the scheduled rate.
 func (s *Scrubber) ScrubNow(ctx context.Context, onProgress func(Status)) (PassStats, error) {
 	s.mu.Lock()
 	s.onDemandWaiters++
@@ -220,7 +231,7 @@ func (s *Scrubber) ScrubNow(ctx context.Context, onProgress func(Status)) (PassS
 	}
 }
 
-// requestPass asks for a fresh round, unless somebody did just now.
+// requestPass requests a new pass, unless a request is already pending.
 func (s *Scrubber) requestPass() {
 	select {
 	case s.passRequested <- struct{}{}:
@@ -228,8 +239,8 @@ func (s *Scrubber) requestPass() {
 	}
 }
 
-// runPass goes through everything, or what is left of it. It reports whether it
-// ended early because somebody asked for a fresh one.
+// runPass runs a pass, or the remainder of an interrupted one. It reports whether it stopped early
+// because a new pass was requested.
 func (s *Scrubber) runPass(ctx context.Context, restart bool) (again bool) {
 	seq := s.beginPass(ctx, restart)
 	saved, bad := time.Now(), 0
@@ -262,7 +273,8 @@ func (s *Scrubber) runPass(ctx context.Context, restart bool) (again bool) {
 	return false
 }
 
-// beginPass begins a round unless one is under way; a fresh one anyway.
+// beginPass starts a pass if none is running or if restart is true. It returns the sequence number
+// of the latest on-demand pass.
 func (s *Scrubber) beginPass(ctx context.Context, restart bool) (seq int) {
 	s.mu.Lock()
 	if restart {
@@ -318,8 +330,8 @@ func (s *Scrubber) repairChunks(ctx context.Context) {
 	s.progress.CurrentPass.UnrepairedChunks = unrepaired
 }
 
-// finishPass ends a round. The number is that of the last one that somebody asked for
-// when it began.
+// finishPass completes the current pass. The seq argument is the sequence number of the latest
+// on-demand pass at the time this pass started.
 func (s *Scrubber) finishPass(seq int) {
 	s.mu.Lock()
 	s.progress.CurrentPass.FinishedAt = s.cfg.Now().UnixMilli()
@@ -338,12 +350,12 @@ func (s *Scrubber) saveCheckpoint() {
 	b := wire.MustMarshal(s.progress)
 	s.mu.Unlock()
 	if err := atomicfile.WriteWithBackup(s.cfg.CheckpointPath, b); err != nil {
-		s.cfg.Logger.Warn("position of the scrub", "err", err) // some is read twice
+		s.cfg.Logger.Warn("position of the scrub", "err", err) // at worst some chunks are read twice
 	}
 }
 
-// throttle waits after size bytes, and until people let the disk alone for a moment;
-// false when ctx has ended.
+// throttle applies the rate limit after size bytes were read, and then waits a limited time for
+// user I/O to pause. It returns false if ctx is canceled.
 func (s *Scrubber) throttle(ctx context.Context, size int64) bool {
 	s.mu.Lock()
 	onDemand := s.onDemandWaiters > 0
@@ -358,7 +370,7 @@ func (s *Scrubber) throttle(ctx context.Context, size int64) bool {
 		return false
 	}
 	if onDemand && s.cfg.Chunks.AccessCount() == reads {
-		return true // nobody has been at the disk
+		return true // there was no user I/O
 	}
 	for until := time.Now().Add(maxWait); time.Now().Before(until); {
 		reads := s.cfg.Chunks.AccessCount()
@@ -372,13 +384,14 @@ func (s *Scrubber) throttle(ctx context.Context, size int64) bool {
 	return true
 }
 
-// scheduledReadRate is what lets a round end when two thirds of the time to the next one are over.
+// scheduledReadRate returns the rate of a scheduled pass in bytes per second. The rate is high
+// enough to finish within two thirds of the interval between passes.
 func (s *Scrubber) scheduledReadRate() int64 {
 	_, total := s.cfg.Chunks.Usage()
 	return max(s.cfg.ScheduledRate, int64(float64(total)/(s.cfg.Interval.Seconds()*2/3)))
 }
 
-// sleep waits; less when somebody asks for a fresh round.
+// sleep waits for d, or until a new pass is requested. It returns false if ctx is canceled.
 func (s *Scrubber) sleep(ctx context.Context, d time.Duration) bool {
 	if d <= 0 {
 		return ctx.Err() == nil
@@ -388,7 +401,7 @@ func (s *Scrubber) sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-timer.C:
 	case <-s.passRequested:
-		s.requestPass() // round looks at it
+		s.requestPass() // put the request back for runPass
 	case <-ctx.Done():
 		return false
 	}

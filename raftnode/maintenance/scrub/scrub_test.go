@@ -19,13 +19,13 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// fakeChunkStore is chunks of one size, some of them bad.
+// fakeChunkStore is a fake [ChunkStore] with chunks of equal size, some of which are corrupt.
 type fakeChunkStore struct {
 	mu          sync.Mutex
 	hashes      []chunk.Hash
 	chunkSize   int64
 	corrupt     map[chunk.Hash]bool
-	verifyLog   []chunk.Hash // in the order of verifying
+	verifyLog   []chunk.Hash // in the order of verification
 	userIOCount uint64
 }
 
@@ -77,14 +77,14 @@ func (s *fakeChunkStore) verifiedHashes() []chunk.Hash {
 	return slices.Clone(s.verifyLog)
 }
 
-// testScrubber is a Scrubber that runs.
+// testScrubber is a running [Scrubber] with fake callbacks.
 type testScrubber struct {
 	*Scrubber
 	t                            *testing.T
 	stop                         func()
 	stateCheckCalls, repairCalls int
 	unrepairedChunks             int
-	clockSkew                    atomic.Int64 // of the clock on the wall, in nanoseconds
+	clockSkew                    atomic.Int64 // wall clock offset in nanoseconds
 }
 
 func startScrubber(t *testing.T, path string, s *fakeChunkStore) *testScrubber {
@@ -108,7 +108,8 @@ func startScrubber(t *testing.T, path string, s *fakeChunkStore) *testScrubber {
 	return b
 }
 
-// A round goes through everything once, slowly, and the next begins 30 days after it.
+// TestScrubber_RunsOnSchedule checks that a pass reads every chunk once, slowly, and that the next
+// pass starts 30 days later.
 func TestScrubber_RunsOnSchedule(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeChunkStore(100, 1<<20)
@@ -138,13 +139,14 @@ func TestScrubber_RunsOnSchedule(t *testing.T) {
 	})
 }
 
-// A round goes on after a restart where it was, but for the last five minutes.
+// TestScrubber_ResumesAfterRestart checks that a pass resumes after a restart and repeats at most
+// the last five minutes of work.
 func TestScrubber_ResumesAfterRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, path := newFakeChunkStore(200, 1<<20), filepath.Join(t.TempDir(), "scrub")
 		b := startScrubber(t, path, s)
 		time.Sleep(16 * time.Minute)
-		crashed, err := os.ReadFile(path) // as a power cut would leave it
+		crashed, err := os.ReadFile(path) // the file as a power failure would leave it
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -165,7 +167,8 @@ func TestScrubber_ResumesAfterRestart(t *testing.T) {
 	})
 }
 
-// While people use the disk, a chunk waits for a calm moment, and not for ever.
+// TestScrubber_YieldsToUserIO checks that the scrubber waits for the disk to be idle before each
+// chunk, but only for a limited time.
 func TestScrubber_YieldsToUserIO(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeChunkStore(1000, 1<<20)
@@ -190,13 +193,14 @@ func TestScrubber_YieldsToUserIO(t *testing.T) {
 	})
 }
 
-// Who asks gets a fresh round, fast, and hears where it is; the one on schedule ends with it.
+// TestScrubNow_RunsNewFastPass checks that an on-demand pass starts from the beginning, runs fast,
+// reports its progress and replaces the scheduled pass.
 func TestScrubNow_RunsNewFastPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeChunkStore(2000, 1<<20)
 		b := startScrubber(t, filepath.Join(t.TempDir(), "scrub"), s)
 		defer b.stop()
-		time.Sleep(11 * time.Minute) // one on schedule is under way
+		time.Sleep(11 * time.Minute) // a scheduled pass is now running
 		b.unrepairedChunks = 2
 		begun, reportedBytes := time.Now(), int64(0)
 		last, err := b.ScrubNow(t.Context(), func(st Status) {
@@ -230,7 +234,8 @@ func TestScrubNow_RunsNewFastPass(t *testing.T) {
 	})
 }
 
-// Who goes away leaves a round that goes on slowly.
+// TestScrubNow_ContinuesSlowlyAfterCancel checks that an on-demand pass continues at the scheduled
+// rate after its caller stops waiting.
 func TestScrubNow_ContinuesSlowlyAfterCancel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeChunkStore(4000, 1<<20)
@@ -249,7 +254,8 @@ func TestScrubNow_ContinuesSlowlyAfterCancel(t *testing.T) {
 	})
 }
 
-// A clock that jumps back by years makes the next round wait for a month at most.
+// TestScrubber_ToleratesClockJumpingBack checks that the next pass is delayed by at most a month
+// when the clock jumps back by years.
 func TestScrubber_ToleratesClockJumpingBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeChunkStore(10, 1<<20)
@@ -264,7 +270,8 @@ func TestScrubber_ToleratesClockJumpingBack(t *testing.T) {
 	})
 }
 
-// A large box is read faster than a small one, so that a round takes 20 days.
+// TestScrubber_RaisesRateForLargeStore checks that a large store is read faster than a small one,
+// so that a pass takes 20 days.
 func TestScrubber_RaisesRateForLargeStore(t *testing.T) {
 	s := &Scrubber{cfg: Config{Interval: DefaultInterval, ScheduledRate: DefaultScheduledRate, Chunks: &fakeChunkStore{hashes: make([]chunk.Hash, 4_000_000), chunkSize: 1 << 20}}}
 	days := float64(4_000_000<<20) / float64(s.scheduledReadRate()) / (24 * 3600)
@@ -273,7 +280,8 @@ func TestScrubber_RaisesRateForLargeStore(t *testing.T) {
 	}
 }
 
-// FuzzPosition: whatever is in the file, nothing breaks, and what is read is what was written.
+// FuzzPosition checks that decoding any checkpoint file is safe and that a decoded checkpoint
+// survives a round trip.
 func FuzzPosition(f *testing.F) {
 	f.Add([]byte{})
 	f.Add(wire.MustMarshal(checkpoint{Status: Status{CurrentPass: PassStats{StartedAt: 5, BytesRead: 7}}, LastChunk: chunk.Hash{1}}))

@@ -12,18 +12,19 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// errUnconfirmedInBatch says that a round ended without the other side's word on a chunk.
+// errUnconfirmedInBatch means that a batch ended without a response from the other side for a
+// chunk.
 var errUnconfirmedInBatch = errors.New("left out of its round")
 
-// pushBatch is one stream of batchPushService, seen from the sender.
+// pushBatch is the sender's state for one batchPushService stream.
 //
-// Invariant: an errand is done without an error only by the other side's word that its chunk is on disk, and
-// that comes behind the answer by which the chunk is leased.
+// Invariant: a push succeeds only when the other side confirms that its chunk is on disk. That
+// confirmation never precedes the response that grants the lease on the chunk.
 type pushBatch struct {
-	hashes []chunk.Hash // each once
+	hashes []chunk.Hash // without duplicates
 
-	mu      sync.Mutex                    // guards open
-	pending map[chunk.Hash][]*pendingPush // that have no result yet
+	mu      sync.Mutex                    // guards pending
+	pending map[chunk.Hash][]*pendingPush // pushes that have no result yet
 }
 
 func newPushBatch(pushes []*pendingPush) *pushBatch {
@@ -37,7 +38,8 @@ func newPushBatch(pushes []*pendingPush) *pushBatch {
 	return r
 }
 
-// run asks, sends what is new at once, and the rest when the answer says that it is missing.
+// run sends the have request and then, without waiting, the new chunks. It sends each remaining
+// chunk if the response reports it as missing.
 func (r *pushBatch) run(ctx context.Context, f *watchedStream, space ident.ShardID, get ChunkSource) error {
 	if len(r.hashes) == 0 {
 		return nil
@@ -46,7 +48,7 @@ func (r *pushBatch) run(ctx context.Context, f *watchedStream, space ident.Shard
 		return err
 	}
 	answered, ended := make(chan struct{}), make(chan error, 1)
-	go func() { // ends with the stream
+	go func() { // exits when the stream ends
 		err := r.readHaveResults(f)
 		if close(answered); err == nil {
 			err = r.readAcks(f)
@@ -72,12 +74,12 @@ func (r *pushBatch) run(ctx context.Context, f *watchedStream, space ident.Shard
 		}
 	}
 	if err == nil {
-		_ = f.stream.CloseWrite() // what breaks the stream shows to its reader, too
+		_ = f.stream.CloseWrite() // the reader also sees any stream error
 	}
 	return <-ended
 }
 
-// sendChunk sends a chunk, if somebody waits for that. Its error is the stream's.
+// sendChunk sends a chunk if a caller is still waiting for it. It returns only stream errors.
 func (r *pushBatch) sendChunk(ctx context.Context, f *watchedStream, a chunkHeader, get ChunkSource) error {
 	if !r.hasPendingPush(a.Hash, func(e *pendingPush) bool { return !e.isCanceled() }) {
 		return nil
@@ -91,7 +93,8 @@ func (r *pushBatch) sendChunk(ctx context.Context, f *watchedStream, a chunkHead
 	return f.writeMessage(a, b...)
 }
 
-// readHaveResults takes the answer to the question.
+// readHaveResults reads the response to the have request, and completes the pushes of the chunks
+// that the other box already has.
 func (r *pushBatch) readHaveResults(f *watchedStream) error {
 	have, err := f.readHaveResponse(len(r.hashes))
 	for i, has := range have {
@@ -102,7 +105,7 @@ func (r *pushBatch) readHaveResults(f *watchedStream) error {
 	return err
 }
 
-// readAcks takes what the other side says of chunks, until it is done.
+// readAcks reads the other side's result for each chunk until the stream ends.
 func (r *pushBatch) readAcks(f *watchedStream) error {
 	for acks := 0; ; {
 		var a response
@@ -119,14 +122,14 @@ func (r *pushBatch) readAcks(f *watchedStream) error {
 	}
 }
 
-// hasPendingPush reports whether a chunk has such an errand without a result.
+// hasPendingPush reports whether the chunk has a pending push that satisfies match.
 func (r *pushBatch) hasPendingPush(h chunk.Hash, match func(*pendingPush) bool) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.ContainsFunc(r.pending[h], match)
 }
 
-// completeChunk gives the errands of a chunk their result, unless they have one.
+// completeChunk delivers a result to the pending pushes of a chunk.
 func (r *pushBatch) completeChunk(h chunk.Hash, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -136,17 +139,18 @@ func (r *pushBatch) completeChunk(h chunk.Hash, err error) {
 	delete(r.pending, h)
 }
 
-// failPending fails all errands that have no result.
+// failPending fails all pushes that have no result yet.
 func (r *pushBatch) failPending(cause error) {
 	for _, h := range r.hashes {
 		r.completeChunk(h, errors.Join(errUnconfirmedInBatch, cause))
 	}
 }
 
-// serveBatch leases the chunks of a question, with one flush for all, and stores those that follow.
+// serveBatch leases the chunks of a have request, with a single disk sync for all of them, and then
+// stores the chunks that follow.
 func (x *Syncer) serveBatch(ctx context.Context, from ident.BoxID, f *watchedStream) error {
 	leased, err := x.answerHaveRequest(from, f)
-	if err == nil && !leased { // a reset might overtake the answer
+	if err == nil && !leased { // drain the stream, because a reset might overtake the response
 		_, err = io.Copy(io.Discard, f.reader)
 		return err
 	}

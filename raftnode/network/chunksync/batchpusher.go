@@ -13,44 +13,48 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// batchPushService is have and chunk-put on one stream: a question, and then chunks that it names, which need not
-// wait for its answer. Boxes of levels 1 and 2 may not offer it.
+// batchPushService combines the have and chunk-put services on one stream. The sender writes a
+// request that lists chunks, and may then send those chunks without waiting for the response. Boxes
+// at format levels 1 and 2 may not offer this service.
 const batchPushService = "redhen/chunk-round/1"
 
 const (
-	// MaxBatchedChunkSize is the most bytes of a chunk that is worth a Courier.
+	// MaxBatchedChunkSize is the size in bytes of the largest chunk that is worth sending through a
+	// [BatchPusher].
 	MaxBatchedChunkSize = 256 << 10
 
-	maxBatchChunks           = 128         // of one round, at most
-	maxBatchBytes            = 1 << 20     // a round that has so many takes no more
-	batchSupportRecheckDelay = time.Minute // a box that does not offer batchPushService may have been updated by then
+	maxBatchChunks           = 128         // maximum number of chunks in one batch
+	maxBatchBytes            = 1 << 20     // a batch that has reached this size takes no more chunks
+	batchSupportRecheckDelay = time.Minute // a box without batchPushService may have been updated after this time
 )
 
-// SmallChunk is a small chunk for another box.
+// SmallChunk describes a small chunk to be pushed to another box.
 type SmallChunk struct {
 	Hash chunk.Hash
 	Size int64
-	// SendEagerly says that the other box will hardly have it: it is sent before that has answered.
+	// SendEagerly means that the other box is unlikely to have the chunk. The chunk is then sent
+	// without waiting for the box's response.
 	SendEagerly bool
 }
 
-// BatchPusher brings the small chunks of one space to other boxes. What waits for a box goes there in one round, which
-// takes one round trip for new chunks and two for others, however many they are. It is safe for concurrent use.
+// BatchPusher pushes the small chunks of one space to other boxes. It sends the chunks that are
+// queued for a box in one batch. Regardless of the number of chunks, a batch takes one round trip
+// for new chunks and two for others. It is safe for concurrent use.
 type BatchPusher struct {
 	syncer    *Syncer
 	readChunk ChunkSource
 	spawn     func(func(context.Context))
 
-	mu            sync.Mutex                     // guards what follows
-	queued        map[ident.BoxID][]*pendingPush // where there is an entry, a round is about to begin
-	unsupportedAt map[ident.BoxID]time.Time      // when a box did not offer batchPushService
+	mu            sync.Mutex                     // guards the fields below
+	queued        map[ident.BoxID][]*pendingPush // an entry means that a batch for the box is about to start
+	unsupportedAt map[ident.BoxID]time.Time      // when each box was found not to offer batchPushService
 }
 
-// pendingPush is a parcel for which somebody waits.
+// pendingPush is a queued chunk whose caller is waiting for the result.
 type pendingPush struct {
 	SmallChunk
-	canceled <-chan struct{} // closed when they wait no more
-	result   chan error      // has room for the one result
+	canceled <-chan struct{} // closed when the caller stops waiting
+	result   chan error      // buffered for the single result
 }
 
 func (e *pendingPush) isCanceled() bool {
@@ -62,12 +66,14 @@ func (e *pendingPush) isCanceled() bool {
 	}
 }
 
-// NewBatchPusher returns one that reads chunks by get. spawn runs a round in a goroutine, with a context that ends with the box.
+// NewBatchPusher returns a [BatchPusher] that reads chunks with get. The spawn function must run
+// its argument in a goroutine, with a context that is canceled when the box shuts down.
 func (syncer *Syncer) NewBatchPusher(readChunk ChunkSource, spawn func(func(context.Context))) *BatchPusher {
 	return &BatchPusher{syncer: syncer, readChunk: readChunk, spawn: spawn, queued: map[ident.BoxID][]*pendingPush{}, unsupportedAt: map[ident.BoxID]time.Time{}}
 }
 
-// Push is PushFrom of one parcel. When ctx ends, bytes that have left still arrive.
+// Push is like [Syncer.PushFrom] for one small chunk, but sends the chunk as part of a batch. If
+// ctx is canceled, bytes that were already sent still arrive.
 func (c *BatchPusher) Push(ctx context.Context, to ident.BoxID, p SmallChunk) error {
 	e := &pendingPush{p, ctx.Done(), make(chan error, 1)}
 	if c.enqueue(ctx, to, e) {
@@ -83,10 +89,11 @@ func (c *BatchPusher) Push(ctx context.Context, to ident.BoxID, p SmallChunk) er
 			}
 		}
 	}
-	return c.syncer.PushFrom(ctx, to, []chunk.Hash{p.Hash}, c.readChunk) // it has patience, and no other chunk is its trouble
+	return c.syncer.PushFrom(ctx, to, []chunk.Hash{p.Hash}, c.readChunk) // retries on failure, independently of other chunks
 }
 
-// enqueue has an errand wait for the next round; false for a box that has none.
+// enqueue queues a push for the next batch. It returns false if the box was recently found not to
+// support batches.
 func (c *BatchPusher) enqueue(ctx context.Context, to ident.BoxID, e *pendingPush) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -101,7 +108,8 @@ func (c *BatchPusher) enqueue(ctx context.Context, to ident.BoxID, e *pendingPus
 	return true
 }
 
-// startBatch makes a round as soon as a stream is to be had, with what waits by then.
+// startBatch starts a batch in the background. The batch contains the pushes that are queued by the
+// time a stream is available.
 func (c *BatchPusher) startBatch(to ident.BoxID, space ident.ShardID, keeperTraffic bool) {
 	c.spawn(func(ctx context.Context) {
 		if ctx = WithSpace(ctx, space); keeperTraffic {
@@ -126,7 +134,7 @@ func (c *BatchPusher) startBatch(to ident.BoxID, space ident.ShardID, keeperTraf
 	})
 }
 
-// dequeueBatch takes the errands of one round, and reports whether more wait.
+// dequeueBatch dequeues the pushes for one batch and reports whether more remain queued.
 func (c *BatchPusher) dequeueBatch(to ident.BoxID) (pushes []*pendingPush, more bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

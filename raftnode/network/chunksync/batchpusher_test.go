@@ -13,7 +13,8 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// withBatchPusher has Anna's box, with 200 chunks of 1,000 bytes, and Bert's. bring sends them all at once.
+// withBatchPusher runs fn with Anna's box, which has 200 chunks of 1,000 bytes, and Bert's box. The
+// pushAll function pushes all chunks to Bert concurrently.
 func withBatchPusher(t *testing.T, fn func(b *testEnv, bs [][]byte, hs []chunk.Hash, pushAll func(isNew bool) ([]error, time.Duration))) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newTestEnv(t, annaBox, bertBox)
@@ -38,7 +39,7 @@ func withBatchPusher(t *testing.T, fn func(b *testEnv, bs [][]byte, hs []chunk.H
 
 func TestBatchPusher_SharesRoundTrips(t *testing.T) {
 	const rtt = 40 * time.Millisecond
-	for isNew, trips := range map[bool]time.Duration{true: 2, false: 4} { // some may miss the first rounds
+	for isNew, trips := range map[bool]time.Duration{true: 2, false: 4} { // some chunks may miss the first batches
 		withBatchPusher(t, func(b *testEnv, _ [][]byte, hs []chunk.Hash, pushAll func(bool) ([]error, time.Duration)) {
 			remote := b.stores[bertBox]
 			remote.putError = func(h chunk.Hash) error {
@@ -76,7 +77,7 @@ func TestBatchPusher_IsolatesChunkErrors(t *testing.T) {
 	})
 }
 
-// leaseFailingStore is a store that takes chunks, and promises nothing.
+// leaseFailingStore is a store that accepts chunks but fails to lease them.
 type leaseFailingStore struct{ *memStore }
 
 func (leaseFailingStore) LeaseToHolder(chunk.HolderSet, []chunk.Hash, int64) ([]bool, error) {
@@ -95,7 +96,7 @@ func TestBatchPusher_FailsWithoutLease(t *testing.T) {
 	})
 }
 
-// networkWithoutBatches is the network of a box that has no rounds.
+// networkWithoutBatches is the network of a box that does not offer batchPushService.
 type networkWithoutBatches struct{ transport.Network }
 
 func (o networkWithoutBatches) Handle(service string, fn func(context.Context, ident.BoxID, transport.Stream)) {

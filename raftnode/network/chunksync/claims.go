@@ -9,16 +9,19 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// slowHolderTimeout is how long a holder may take for a chunk before an idle one is asked for it too.
+// slowHolderTimeout is how long a holder may take to deliver a chunk before an idle holder is asked
+// for the same chunk.
 const slowHolderTimeout = 2 * time.Second
 
-// claimTable is who is asked for which chunk, over all fetches of a box: so none crosses a line twice, whoever wants it.
+// claimTable records which holders have been asked for which chunks, across all fetches of this
+// box. It keeps concurrent fetches from transferring the same chunk twice.
 type claimTable struct {
-	mu       sync.Mutex // guards all below
+	mu       sync.Mutex // guards the fields below
 	byChunk  map[chunk.Hash][]chunkClaim
-	released chan struct{} // closed and replaced when one ends
+	released chan struct{} // closed and replaced when a claim is released
 }
 
+// chunkClaim records that a chunk was requested from a box.
 type chunkClaim struct {
 	box         ident.BoxID
 	requestedAt time.Time
@@ -28,7 +31,8 @@ func newClaimTable() *claimTable {
 	return &claimTable{byChunk: make(map[chunk.Hash][]chunkClaim), released: make(chan struct{})}
 }
 
-// tryClaim claims a chunk for a holder, if nobody is asked for it, or only one other that is too slow.
+// tryClaim claims a chunk for a holder. It succeeds if the chunk has not been requested, or has
+// been requested only from one other holder that is too slow.
 func (c *claimTable) tryClaim(h chunk.Hash, box ident.BoxID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -40,7 +44,8 @@ func (c *claimTable) tryClaim(h chunk.Hash, box ident.BoxID) bool {
 	return true
 }
 
-// release ends claims of a holder. What it has brought is stored before.
+// release releases a holder's claims on the given chunks. The caller must first store the chunks
+// that the holder delivered.
 func (c *claimTable) release(box ident.BoxID, hs ...chunk.Hash) {
 	if len(hs) == 0 {
 		return
@@ -56,7 +61,7 @@ func (c *claimTable) release(box ident.BoxID, hs ...chunk.Hash) {
 	c.released = make(chan struct{})
 }
 
-// releaseSignal is closed when the next claim ends.
+// releaseSignal returns a channel that is closed when the next claim is released.
 func (c *claimTable) releaseSignal() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()

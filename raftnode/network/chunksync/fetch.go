@@ -13,26 +13,31 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// fetchService is getService for what nobody waits for: it has streams of its own, and its bytes
-// give way. Boxes of levels 1 and 2 may not offer it.
+// fetchService is the variant of getService for background transfers, for which no user is waiting.
+// It has its own stream limit, and its data has low priority. Boxes at format levels 1 and 2 may
+// not offer this service.
 const fetchService = "redhen/chunk-fetch/1"
 
 const (
-	maxParallelHolders = 4 // that are fetched from at a time
-	// A holder is asked for two chunks more than it has brought in the last deliveryRateWindow: so its line
-	// stays full, and a slow one owes little.
+	maxParallelHolders = 4 // maxParallelHolders that one fetch uses at a time
+	// deliveryRateWindow sets the pipeline depth. A holder is asked for two more chunks than it
+	// delivered within this period. That keeps its uplink busy, while a slow holder has few
+	// outstanding requests.
 	deliveryRateWindow   = 500 * time.Millisecond
 	maxPipelinedRequests = 64
 
-	maxHolderFailures = 4 // in a row, before a holder is left
+	maxHolderFailures = 4 // consecutive failures after which a holder is abandoned
 )
 
-// Fetch brings chunks here from those that hold them, from several at once, and
-// stores them. done, unless nil, is called once for every chunk that is here, one call at a time. A
-// holder that sends wrong bytes is left; what a slow one owes is asked of others, and what
-// another Fetch has asked for is waited for. After an
-// error, what could be had is here; the error is chunk.ErrMissing only when every holder was reached
-// and some chunks are with none of them.
+// Fetch downloads chunks from several holders in parallel and stores them. If done is not nil, it
+// is called once for every chunk that is stored locally, and never concurrently.
+//
+// A holder that sends corrupt data is abandoned. Chunks that a slow holder has not delivered are
+// requested from other holders. If another Fetch has already requested a chunk, this one waits for
+// it.
+//
+// After an error, the chunks that could be fetched remain stored. The error matches
+// [chunk.ErrMissing] only if every holder was reached and none of them has some of the chunks.
 func (x *Syncer) Fetch(ctx context.Context, from []ident.BoxID, hs []chunk.Hash, done func(chunk.Hash)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -55,7 +60,7 @@ func (x *Syncer) Fetch(ctx context.Context, from []ident.BoxID, hs []chunk.Hash,
 	var wg sync.WaitGroup
 	slots := make(chan struct{}, maxParallelHolders)
 	for i, box := range from {
-		wg.Go(func() { // ends when nothing is left, when the box fails, or with ctx
+		wg.Go(func() { // exits when no work is left, the holder fails, or ctx is canceled
 			s := &fetchWorker{syncer: x, task: t, holderIndex: i, box: box, service: fetchService}
 			t.removeHolder(i, s.run(ctx, slots))
 		})
@@ -73,7 +78,7 @@ func (x *Syncer) Fetch(ctx context.Context, from []ident.BoxID, hs []chunk.Hash,
 	return nil
 }
 
-// fetchWorker is one holder's part in a task.
+// fetchWorker fetches the chunks of a fetchTask from one holder.
 type fetchWorker struct {
 	syncer      *Syncer
 	task        *fetchTask
@@ -81,12 +86,12 @@ type fetchWorker struct {
 	box         ident.BoxID
 	service     string
 
-	claimed          []chunk.Hash // claimed, in the order of the requests
-	recentDeliveries []time.Time  // when, within deliveryRateWindow
-	failures         int          // sessions that failed since its last answer
+	claimed          []chunk.Hash // claimed chunks, in request order
+	recentDeliveries []time.Time  // times of the deliveries within deliveryRateWindow
+	failures         int          // sessions that have failed since the last response
 }
 
-// run works on the task, sitting down only while there is something to ask for.
+// run fetches chunks until the task ends. It occupies a slot only while it has chunks to request.
 func (s *fetchWorker) run(ctx context.Context, slots chan struct{}) error {
 	defer s.releaseClaims()
 	for s.waitForClaim(ctx) {
@@ -109,9 +114,10 @@ func (s *fetchWorker) run(ctx context.Context, slots chan struct{}) error {
 	return nil
 }
 
-// countFailure makes an error final when the holder has failed too often without bringing anything.
-// A retry that finds all chunks claimed by other holders ends without an error, so the count of
-// patiently would begin anew, and three stalled holders would take turns for ever.
+// countFailure makes an error permanent once the holder has failed too often without delivering
+// anything. The attempt counter in retryWithBackoff is not enough for this. A retry that finds all
+// chunks claimed by other holders returns no error, which resets that counter, so three stalled
+// holders would take turns forever.
 func (s *fetchWorker) countFailure(responses int, err error) error {
 	if responses > 0 {
 		s.failures = 0
@@ -125,9 +131,10 @@ func (s *fetchWorker) countFailure(responses int, err error) error {
 	return err
 }
 
-// waitForClaim waits until it has claimed a chunk; false when the task or ctx has ended.
+// waitForClaim waits until the worker has claimed a chunk. It returns false if the task has ended
+// or ctx is canceled.
 func (s *fetchWorker) waitForClaim(ctx context.Context) bool {
-	ticker := time.NewTicker(slowHolderTimeout / 8) // somebody may have become too slow
+	ticker := time.NewTicker(slowHolderTimeout / 8) // another holder may have become too slow
 	defer ticker.Stop()
 	for {
 		released := s.syncer.claims.releaseSignal()
@@ -145,7 +152,8 @@ func (s *fetchWorker) waitForClaim(ctx context.Context) bool {
 	}
 }
 
-// claimNext adds one to asked, if there is any. What has come by another way meanwhile is done.
+// claimNext claims one more chunk and appends it to s.claimed. It returns false if there is none to
+// claim. Chunks that have arrived by other means in the meantime are marked as done.
 func (s *fetchWorker) claimNext() bool {
 	for {
 		h, ok := s.task.claimNextChunk(s.holderIndex)
@@ -166,8 +174,8 @@ func (s *fetchWorker) releaseClaims() {
 	s.claimed = nil
 }
 
-// runSession is one stream: it keeps some requests under way, and ends when there
-// is nothing to ask for. It returns how many answers it got.
+// runSession fetches chunks over one stream and keeps several requests in flight. It ends when
+// there is nothing left to request, and returns the number of responses received.
 func (s *fetchWorker) runSession(ctx context.Context) (n int, err error) {
 	defer s.releaseClaims()
 	f, err := s.syncer.dial(ctx, s.box, s.service)
@@ -198,7 +206,8 @@ func (s *fetchWorker) runSession(ctx context.Context) (n int, err error) {
 	}
 }
 
-// receiveChunk takes one answer, and stores its chunk unless another holder was quicker.
+// receiveChunk reads one response and stores its chunk, unless another holder delivered the chunk
+// first.
 func (s *fetchWorker) receiveChunk(ctx context.Context, f *watchedStream, h chunk.Hash) error {
 	b, err := s.syncer.readChunkResponse(f, s.box, h)
 	if errors.Is(err, chunk.ErrMissing) {

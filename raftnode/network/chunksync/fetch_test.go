@@ -12,11 +12,11 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// fetchRecorder counts what Fetch reports.
+// fetchRecorder counts how often [Syncer.Fetch] reports each chunk.
 type fetchRecorder struct {
 	mu                sync.Mutex
 	reportCounts      map[chunk.Hash]int
-	sawConcurrentCall bool // a second call while one was running
+	sawConcurrentCall bool // set if two callbacks ran concurrently
 }
 
 func (c *fetchRecorder) record(h chunk.Hash) {
@@ -31,7 +31,7 @@ func (c *fetchRecorder) record(h chunk.Hash) {
 	c.reportCounts[h]++
 }
 
-// assertEachOnce fails the test unless exactly these were reported, once each.
+// assertEachOnce fails the test unless exactly the given chunks were reported, once each.
 func (c *fetchRecorder) assertEachOnce(t *testing.T, hs []chunk.Hash) {
 	t.Helper()
 	for i, h := range hs {
@@ -155,12 +155,13 @@ func TestFetch_AbandonsHolderSendingCorruptData(t *testing.T) {
 	})
 }
 
-// What a slow holder owes is asked of an idle one, and nobody waits for the slow one.
+// TestFetch_BypassesSlowHolder checks that the chunks requested from a slow holder are also
+// requested from an idle holder, and that the fetch does not wait for the slow one.
 func TestFetch_BypassesSlowHolder(t *testing.T) {
 	runWithBoxes(t, []ident.BoxID{annaBox, bertBox, carlBox}, func(t *testing.T, b *testEnv) {
 		bs, hs := makeChunks(20, chunk.MaxSize)
 		b.addChunks(bs, bertBox, carlBox)
-		b.SetUploadRate(bertBox, 4<<10) // a chunk in 256 s
+		b.SetUploadRate(bertBox, 4<<10) // one chunk takes 256 s
 		b.SetUploadRate(carlBox, 4<<20)
 		var c fetchRecorder
 		begin := time.Now()
@@ -218,7 +219,7 @@ func TestFetch_CombinesPartialHolders(t *testing.T) {
 	runWithBoxes(t, boxes, func(t *testing.T, b *testEnv) {
 		bs, hs := makeChunks(60, 1000)
 		for i, box := range boxes[1:] {
-			b.addChunks(bs[i*10:i*10+9], box) // each has its own nine; every tenth is with nobody
+			b.addChunks(bs[i*10:i*10+9], box) // each holder has nine chunks of its own; no holder has every tenth chunk
 		}
 		var c fetchRecorder
 		err := b.syncers[annaBox].Fetch(t.Context(), boxes[1:], hs, c.record)
@@ -236,7 +237,8 @@ func TestFetch_CombinesPartialHolders(t *testing.T) {
 	})
 }
 
-// While one holder is dark nobody knows that a chunk is lost.
+// TestFetch_DoesNotReportMissingIfHolderUnreachable checks that a chunk is not reported as missing
+// while a holder that may have it is unreachable.
 func TestFetch_DoesNotReportMissingIfHolderUnreachable(t *testing.T) {
 	runWithBoxes(t, []ident.BoxID{annaBox, bertBox, carlBox}, func(t *testing.T, b *testEnv) {
 		bs, hs := makeChunks(10, 1000)
@@ -250,7 +252,8 @@ func TestFetch_DoesNotReportMissingIfHolderUnreachable(t *testing.T) {
 	})
 }
 
-// That the others are called off at the end is no reason for the end.
+// TestFetchTask_IgnoresErrorsAfterFinish checks that canceling the workers after a task has ended
+// does not change the task's result.
 func TestFetchTask_IgnoresErrorsAfterFinish(t *testing.T) {
 	_, hs := makeChunks(1, 10)
 	work := newFetchTask([]ident.BoxID{bertBox, carlBox}, newClaimTable(), func(chunk.Hash) {})
@@ -384,7 +387,9 @@ func TestGet_RejectsInvalidResponses(t *testing.T) {
 	}
 }
 
-// Two fetches of the same chunks, as before and after their name has come, share the work.
+// TestFetch_DeduplicatesConcurrentFetches checks that two fetches of the same chunks share the
+// work. Such fetches occur when chunks are requested both before and after the write that
+// references them arrives.
 func TestFetch_DeduplicatesConcurrentFetches(t *testing.T) {
 	runWithBoxes(t, []ident.BoxID{annaBox, bertBox, carlBox}, func(t *testing.T, b *testEnv) {
 		bs, hs := makeChunks(30, 100_000)
@@ -427,7 +432,7 @@ func TestFetch_SplitsWorkByHolderThroughput(t *testing.T) {
 	})
 }
 
-// networkWithoutService is the network of a box that does not offer a service.
+// networkWithoutService is the network of a box that does not offer one particular service.
 type networkWithoutService struct {
 	transport.Network
 	service string

@@ -9,25 +9,26 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// fetchTask is what one Fetch still wants, and who may have it.
+// fetchTask tracks the chunks that one [Syncer.Fetch] still needs and the holders that may have
+// them.
 //
-// Invariant: a chunk in wants is in fresh or in open.
+// Invariant: every chunk in wanted is in either unrequested or requested.
 type fetchTask struct {
 	holders   []ident.BoxID
 	claims    *claimTable
 	onFetched func(chunk.Hash)
-	finished  chan struct{} // closed when nothing is left to do
+	finished  chan struct{} // closed when no work is left
 
-	callbackMu sync.Mutex // held while done is called
+	callbackMu sync.Mutex // held while onFetched runs
 
-	mu               sync.Mutex            // guards all below
-	unrequested      []chunk.Hash          // not looked at yet
-	requested        []chunk.Hash          // somebody is asked for them, or was
-	wanted           map[chunk.Hash][]bool // the holders that do not have it
-	holderActive     []bool                // holders that may still bring something
-	unavailableCount int                   // chunks that no holder can bring
+	mu               sync.Mutex            // guards the fields below
+	unrequested      []chunk.Hash          // chunks that no worker has tried to claim yet
+	requested        []chunk.Hash          // chunks that are or were requested from a holder
+	wanted           map[chunk.Hash][]bool // for each needed chunk, the holders known to lack it
+	holderActive     []bool                // holders that may still deliver chunks
+	unavailableCount int                   // number of chunks that no holder can deliver
 	holderErrs       []error
-	localErr         error // of this box
+	localErr         error // an error on this box, which ends the task
 	isFinished       bool
 }
 
@@ -38,13 +39,14 @@ func newFetchTask(from []ident.BoxID, c *claimTable, done func(chunk.Hash)) *fet
 	}
 }
 
-// addChunk names a chunk that is not here, before the work begins.
+// addChunk adds a chunk that is not stored locally. It must be called before the workers start.
 func (t *fetchTask) addChunk(h chunk.Hash) {
 	t.unrequested = append(t.unrequested, h)
 	t.wanted[h] = make([]bool, len(t.holders))
 }
 
-// claimNextChunk claims something for holder i; fresh chunks first. The caller releases the claim.
+// claimNextChunk claims a chunk for holder i, and prefers chunks that have not been requested yet.
+// The caller must release the claim.
 func (t *fetchTask) claimNextChunk(i int) (h chunk.Hash, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -65,7 +67,7 @@ func (t *fetchTask) claimNextChunk(i int) (h chunk.Hash, ok bool) {
 	return h, false
 }
 
-// markMissingAtHolder says that holder i does not have the chunk.
+// markMissingAtHolder records that holder i does not have the chunk.
 func (t *fetchTask) markMissingAtHolder(i int, h chunk.Hash) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -75,7 +77,7 @@ func (t *fetchTask) markMissingAtHolder(i int, h chunk.Hash) {
 	t.checkFinishedLocked()
 }
 
-// removeHolder says that holder i brings nothing more.
+// removeHolder records that holder i will deliver no more chunks.
 func (t *fetchTask) removeHolder(i int, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -86,7 +88,7 @@ func (t *fetchTask) removeHolder(i int, err error) {
 	t.checkFinishedLocked()
 }
 
-// fail ends the task with an error of this box.
+// fail ends the task with an error that occurred on this box.
 func (t *fetchTask) fail(err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -96,21 +98,21 @@ func (t *fetchTask) fail(err error) {
 	t.checkFinishedLocked()
 }
 
-// finishIfEmpty ends a task that has nothing to do from the start.
+// finishIfEmpty ends the task if it has no work from the start.
 func (t *fetchTask) finishIfEmpty() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.checkFinishedLocked()
 }
 
-// needsChunk reports whether a chunk is still wanted.
+// needsChunk reports whether the task still needs the chunk.
 func (t *fetchTask) needsChunk(h chunk.Hash) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.wanted[h] != nil
 }
 
-// markFetched says that a chunk is here.
+// markFetched records that a chunk is stored locally.
 func (t *fetchTask) markFetched(h chunk.Hash) {
 	t.mu.Lock()
 	_, wanted := t.wanted[h]
@@ -123,14 +125,16 @@ func (t *fetchTask) markFetched(h chunk.Hash) {
 	}
 }
 
-// notifyFetched tells the caller of Fetch, who is not called again before it returns.
+// notifyFetched reports a chunk to the caller of [Syncer.Fetch]. Calls of the callback never
+// overlap.
 func (t *fetchTask) notifyFetched(h chunk.Hash) {
 	t.callbackMu.Lock()
 	defer t.callbackMu.Unlock()
 	t.onFetched(h)
 }
 
-// checkFinishedLocked finds what no holder can bring, and ends the task when nothing is left. t.mu is held.
+// checkFinishedLocked drops the chunks that no holder can deliver, and ends the task if no work is
+// left. The caller must hold t.mu.
 func (t *fetchTask) checkFinishedLocked() {
 	if t.isFinished {
 		return
@@ -147,7 +151,8 @@ func (t *fetchTask) checkFinishedLocked() {
 	}
 }
 
-// dropIfUnavailable reports and counts a chunk that no staying holder may have. t.mu is held.
+// dropIfUnavailable reports whether no active holder can have the chunk. If so, it stops waiting
+// for the chunk and counts it as unavailable. The caller must hold t.mu.
 func (t *fetchTask) dropIfUnavailable(h chunk.Hash) bool {
 	for i, active := range t.holderActive {
 		if active && !t.wanted[h][i] {
@@ -159,7 +164,8 @@ func (t *fetchTask) dropIfUnavailable(h chunk.Hash) bool {
 	return true
 }
 
-// result is the error of the whole; cancelled is that of the caller's context.
+// result returns the error of the whole fetch. The ctxErr argument is the error of the caller's
+// context.
 func (t *fetchTask) result(ctxErr error) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()

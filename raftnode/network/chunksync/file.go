@@ -13,25 +13,30 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// OfferFile serves the file at path under a name of 1 to 255 bytes to every box of the circle that
-// knows the name, until Withdraw. The file must not change meanwhile.
+// OfferFile makes the file at path available under a name of 1 to 255 bytes. Any box of the circle
+// that knows the name can fetch the file until [Syncer.WithdrawFile] is called. The file must not
+// change in the meantime.
 func (x *Syncer) OfferFile(name, path string) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.offeredFiles[name] = path
 }
 
-// WithdrawFile ends an offer. Who has begun to fetch the file may finish, as long as the file is there.
+// WithdrawFile stops offering a file. Transfers that have already started may finish, as long as
+// the file exists.
 func (x *Syncer) WithdrawFile(name string) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	delete(x.offeredFiles, name)
 }
 
-// FetchFile brings a file of size bytes and the given SHA-256 from another box to
-// dst. A dst that is partly there is continued; one that turns out wrong at the end is fetched anew,
-// once. On nil dst is verified and on disk (its name is not: the caller syncs the
-// directory). After ErrContentMismatch dst is gone; after other errors it stays, to be continued.
+// FetchFile downloads a file with the given size and SHA-256 hash from another box to dst. If dst
+// already holds part of the file, the download resumes. If a resumed file fails verification, it is
+// downloaded once more from the beginning.
+//
+// On success, dst is verified and synced to disk, but the caller must sync its directory. If the
+// file fails verification, dst is removed and the error is [ErrContentMismatch]. After other errors
+// dst remains, so that the download can be resumed.
 func (x *Syncer) FetchFile(ctx context.Context, from ident.BoxID, name, dst string, size int64, hash [32]byte) error {
 	if err := (fileRequest{Name: name, Offset: size}).validate(); err != nil {
 		return err
@@ -67,14 +72,16 @@ func (x *Syncer) fetchFile(ctx context.Context, from ident.BoxID, name, dst stri
 		if fromStart {
 			return errors.Join(err, os.Remove(dst))
 		}
-		// What was there may have been of another file, or not have survived a crash.
+		// The existing part may have belonged to another file, or may have been corrupted by a
+		// crash.
 		if err := f.Truncate(0); err != nil {
 			return err
 		}
 	}
 }
 
-// resumeOffset returns how much of the file is there; one that is too long is emptied.
+// resumeOffset returns the number of bytes that f already holds. It truncates f to zero if f is
+// longer than size.
 func resumeOffset(f *os.File, size int64) (int64, error) {
 	info, err := f.Stat()
 	if err != nil {
@@ -89,7 +96,8 @@ func resumeOffset(f *os.File, size int64) (int64, error) {
 	return info.Size(), nil
 }
 
-// fetchRemainder appends what is missing over one stream and returns how much came.
+// fetchRemainder appends the missing part of the file over one stream, and returns the number of
+// bytes received.
 func (x *Syncer) fetchRemainder(ctx context.Context, from ident.BoxID, name string, f *os.File, size int64) (n int64, err error) {
 	begin, err := resumeOffset(f, size)
 	if err != nil {
@@ -132,7 +140,7 @@ func (x *Syncer) fetchRemainder(ctx context.Context, from ident.BoxID, name stri
 	return size - begin, nil
 }
 
-// syncAndVerifyFile syncs the file and compares the whole of it with its hash.
+// syncAndVerifyFile syncs the file and checks its entire content against hash.
 func syncAndVerifyFile(f *os.File, size int64, hash [32]byte) error {
 	if err := f.Sync(); err != nil {
 		return err
@@ -148,7 +156,7 @@ func syncAndVerifyFile(f *os.File, size int64, hash [32]byte) error {
 	return nil
 }
 
-// serveFile answers one question and sends the rest of the file.
+// serveFile reads one request and sends the file from the requested offset to its end.
 func (x *Syncer) serveFile(_ context.Context, _ ident.BoxID, s *watchedStream) error {
 	var q fileRequest
 	if err := s.readMessage(&q); err != nil {
@@ -169,7 +177,8 @@ func (x *Syncer) serveFile(_ context.Context, _ ident.BoxID, s *watchedStream) e
 	return s.writeFrom(io.NewSectionReader(f, q.Offset, max(0, size-q.Offset)))
 }
 
-// openOfferedFile opens an offered file; fs.ErrNotExist when it is not offered.
+// openOfferedFile opens an offered file and returns its size. It returns fs.ErrNotExist if the name
+// is not offered.
 func (x *Syncer) openOfferedFile(name string) (*os.File, int64, error) {
 	x.mu.Lock()
 	path, ok := x.offeredFiles[name]

@@ -18,7 +18,7 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// fileFixture is a file that bert offers.
+// fileFixture is a test environment in which Bert's box offers a file.
 type fileFixture struct {
 	*testEnv
 	data     []byte
@@ -48,7 +48,7 @@ func (n *fileFixture) fetchFile() error {
 	return n.syncers[annaBox].FetchFile(n.t.Context(), bertBox, "nest", n.dst, int64(len(n.data)), sha256.Sum256(n.data))
 }
 
-// assertDownloaded fails the test unless dst is the file.
+// assertDownloaded fails the test unless dst has the content of the offered file.
 func (n *fileFixture) assertDownloaded(t *testing.T) {
 	t.Helper()
 	if got, err := os.ReadFile(n.dst); err != nil || !bytes.Equal(got, n.data) {
@@ -84,7 +84,7 @@ func TestFetchFile_ResumesAfterOutage(t *testing.T) {
 			t.Fatal(err)
 		}
 		n.assertDownloaded(t)
-		if n.bytesSent() > 9<<20 { // what was in the windows at each of three cuts is sent again
+		if n.bytesSent() > 9<<20 { // the data in flight at each of the three outages is sent again
 			t.Errorf("%d bytes were sent for %d", n.bytesSent(), len(n.data))
 		}
 	})
@@ -122,7 +122,8 @@ func TestFetchFile_KeepsPartialFileAfterError(t *testing.T) {
 	})
 }
 
-// A part may be of an older file, or a crash may have spoilt it.
+// TestFetchFile_RestartsIfPartialFileIsCorrupt checks that a download restarts if the existing part
+// is from an older file or was corrupted by a crash.
 func TestFetchFile_RestartsIfPartialFileIsCorrupt(t *testing.T) {
 	for name, part := range map[string][]byte{
 		"other bytes": make([]byte, 500_000),
@@ -184,7 +185,7 @@ func TestFetchFile_FailsIfNotOffered(t *testing.T) {
 	})
 }
 
-// newDiskStore is a chunk store on disk.
+// newDiskStore returns an on-disk chunk store.
 func newDiskStore(t *testing.T) *chunk.Store {
 	t.Helper()
 	s, err := chunk.Open(chunk.Config{Dir: t.TempDir()})
@@ -195,7 +196,7 @@ func newDiskStore(t *testing.T) *chunk.Store {
 	return s
 }
 
-// From one disk to the others, in real time.
+// testDiskStoreTransfer transfers chunks between on-disk stores in real time.
 func testDiskStoreTransfer(t *testing.T, boxes []ident.BoxID, nets []transport.Network) {
 	t.Helper()
 	var stores []*chunk.Store

@@ -11,12 +11,12 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// hedgeDelay is how long Get waits for one holder before it asks a further one too.
+// hedgeDelay is how long [Syncer.Get] waits for one holder before it also asks the next.
 const hedgeDelay = 1500 * time.Millisecond
 
-// Get returns one chunk, verified, from the first of the holders that has it, and
-// does not store it. A holder that is slow has the next one asked beside it. chunk.ErrMissing
-// when all of them were reached and none has it.
+// Get returns one verified chunk from the first holder that delivers it, and does not store the
+// chunk. If a holder is slow, the next one is asked in parallel. The error matches
+// [chunk.ErrMissing] if all holders were reached and none has the chunk.
 func (x *Syncer) Get(ctx context.Context, from []ident.BoxID, h chunk.Hash) (b []byte, err error) {
 	err = x.retryWithBackoff(ctx, func() (bool, error) {
 		b, err = x.TryGet(ctx, from, h)
@@ -31,10 +31,10 @@ func (x *Syncer) Get(ctx context.Context, from []ident.BoxID, h chunk.Hash) (b [
 	return b, nil
 }
 
-// TryGet is Get that asks every holder once.
+// TryGet is like [Syncer.Get] but asks each holder only once.
 func (x *Syncer) TryGet(ctx context.Context, from []ident.BoxID, h chunk.Hash) ([]byte, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // ends those that are still asked
+	defer cancel() // cancels the outstanding requests
 	type result struct {
 		b   []byte
 		err error
@@ -46,7 +46,7 @@ func (x *Syncer) TryGet(ctx context.Context, from []ident.BoxID, h chunk.Hash) (
 		if asked < len(from) && asked-failed < 3 {
 			box := from[asked]
 			asked++
-			go func() { // ends with its stream, and that with ctx
+			go func() { // exits with its stream, which is reset when ctx is canceled
 				b, err := x.getFromHolder(ctx, box, h)
 				results <- result{b, err}
 			}()
@@ -69,7 +69,8 @@ func (x *Syncer) TryGet(ctx context.Context, from []ident.BoxID, h chunk.Hash) (
 	return nil, combineHolderErrors(errs)
 }
 
-// combineHolderErrors returns chunk.ErrMissing when every holder said so, else what kept us from knowing.
+// combineHolderErrors returns [chunk.ErrMissing] if every holder reported the chunk as missing.
+// Otherwise it returns the other errors, which leave open whether the chunk exists.
 func combineHolderErrors(errs []error) error {
 	var others []error
 	for _, err := range errs {
@@ -83,7 +84,7 @@ func combineHolderErrors(errs []error) error {
 	return errors.Join(others...)
 }
 
-// getFromHolder asks one holder, once.
+// getFromHolder makes a single request to one holder.
 func (x *Syncer) getFromHolder(ctx context.Context, box ident.BoxID, h chunk.Hash) (b []byte, err error) {
 	f, err := x.dial(ctx, box, getService)
 	if err != nil {
@@ -96,13 +97,13 @@ func (x *Syncer) getFromHolder(ctx context.Context, box ident.BoxID, h chunk.Has
 	return x.readChunkResponse(f, box, h)
 }
 
-// requestChunk asks for a chunk; the response comes in the order of the requests.
+// requestChunk requests a chunk. Responses arrive in the order of the requests.
 func (f *watchedStream) requestChunk(h chunk.Hash) error {
 	return f.writeMessage(chunkRequest{Hashes: []chunk.Hash{h}})
 }
 
-// readChunkResponse reads the answer to a request for h. After chunk.ErrMissing the stream goes on;
-// after ErrContentMismatch the box is not to be believed.
+// readChunkResponse reads the response to a request for h. After [chunk.ErrMissing] the stream
+// remains usable. After [ErrContentMismatch] the box must not be trusted.
 func (x *Syncer) readChunkResponse(f *watchedStream, box ident.BoxID, h chunk.Hash) ([]byte, error) {
 	var a response
 	if err := f.readMessage(&a); err != nil {
@@ -125,18 +126,19 @@ func (x *Syncer) readChunkResponse(f *watchedStream, box ident.BoxID, h chunk.Ha
 	return b, nil
 }
 
-// serveGet answers somebody who waits to read.
+// serveGet serves chunks that a user is waiting to read.
 func (x *Syncer) serveGet(_ context.Context, _ ident.BoxID, f *watchedStream) error {
 	return x.serveChunks(f, transport.PriorityInteractive)
 }
 
-// serveFetch answers a box that catches up.
+// serveFetch serves chunks to a box that is catching up.
 func (x *Syncer) serveFetch(_ context.Context, _ ident.BoxID, f *watchedStream) error {
 	return x.serveChunks(f, transport.PriorityBackground)
 }
 
-// serveChunks answers requests one after the other: one chunk is in memory at a time. Who asks
-// for a second one is catching up, by the only service that its release knows.
+// serveChunks answers requests sequentially, so that only one chunk is in memory at a time. Only
+// the first response has the given priority. A box that requests a second chunk on the same stream
+// is catching up, through the only service that its release knows, and gets background priority.
 func (x *Syncer) serveChunks(f *watchedStream, first transport.Priority) error {
 	for priority := first; ; priority = transport.PriorityBackground {
 		transport.SetPriority(f.stream, priority)

@@ -9,26 +9,27 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// maxMessageSize is the largest frame in bytes; chunks and files follow their records as plain bytes.
+// maxMessageSize is the maximum size of a message frame in bytes. The content of a chunk or file
+// follows its message as raw bytes.
 const maxMessageSize = 64 << 10
 
-// maxFileNameLength is the longest name of an offered file, in bytes.
+// maxFileNameLength is the maximum length of the name of an offered file, in bytes.
 const maxFileNameLength = 255
 
-// responseCode is what came of a question. The numbers are part of the protocol.
+// responseCode is the result of a request. The values are part of the protocol and must not change.
 type responseCode uint8
 
 const (
 	codeOK              responseCode = 1
-	codeMissing         responseCode = 2 // the chunk or file is not here
+	codeMissing         responseCode = 2 // the box does not have the chunk or file
 	codeDiskFull        responseCode = 3
-	codeContentMismatch responseCode = 4 // the bytes are not those named
+	codeContentMismatch responseCode = 4 // the data does not match its hash
 	codeFailed          responseCode = 5
 	codeBusy            responseCode = 6
-	codeKeepalive       responseCode = 7 // not an answer: we are at it
+	codeKeepalive       responseCode = 7 // not a result: the request is still in progress
 )
 
-// toError returns the error that a code stands for.
+// toError returns the error that corresponds to the code.
 func (c responseCode) toError() error {
 	switch c {
 	case codeOK:
@@ -47,7 +48,7 @@ func (c responseCode) toError() error {
 	return permanentError{fmt.Errorf("%w: code %d", errProtocolViolation, c)}
 }
 
-// codeForError returns the code that tells of the chunk store's error.
+// codeForError returns the code that reports an error of the chunk store.
 func codeForError(err error) responseCode {
 	switch {
 	case err == nil:
@@ -62,11 +63,11 @@ func codeForError(err error) responseCode {
 	return codeFailed
 }
 
-// chunkRequest asks for chunks: in have whether they are there, to be kept for a time; in
-// chunk-get for the bytes of one.
+// chunkRequest is a request about chunks. In the have service it asks which chunks are present and
+// leases them. In the chunk-get service it asks for the content of one chunk.
 type chunkRequest struct {
 	Hashes      []chunk.Hash `cbor:"1,keyasint"`
-	LeaseMillis int64        `cbor:"2,keyasint,omitempty"` // milliseconds
+	LeaseMillis int64        `cbor:"2,keyasint,omitempty"`
 }
 
 func (q chunkRequest) validate() error {
@@ -79,16 +80,16 @@ func (q chunkRequest) validate() error {
 	return nil
 }
 
-// leaseExpiry returns when the lease ends.
+// leaseExpiry returns the end of the requested lease in milliseconds since the Unix epoch.
 func (q chunkRequest) leaseExpiry(now time.Time) int64 { return now.UnixMilli() + q.LeaseMillis }
 
-// response tells what came of a question about the chunk or file. In chunk-get and file, Size
-// bytes follow when the code is codeOK.
+// response is the result of a request for a chunk or file. In the chunk-get and file services, Size
+// bytes follow it if the code is codeOK.
 type response struct {
 	Code    responseCode `cbor:"1,keyasint"`
 	Hash    chunk.Hash   `cbor:"2,keyasint"`
 	Size    int64        `cbor:"3,keyasint,omitempty"`
-	Present []bool       `cbor:"4,keyasint,omitempty"` // have: in the order of the question
+	Present []bool       `cbor:"4,keyasint,omitempty"` // have service only; in request order
 }
 
 func (a response) validate() error {
@@ -98,11 +99,11 @@ func (a response) validate() error {
 	return nil
 }
 
-// chunkHeader precedes the bytes of a chunk in chunk-put.
+// chunkHeader precedes the content of a chunk in the chunk-put service.
 type chunkHeader struct {
 	Hash  chunk.Hash    `cbor:"1,keyasint"`
 	Size  int64         `cbor:"2,keyasint"`
-	Space ident.ShardID `cbor:"3,keyasint,omitempty"` // level 2
+	Space ident.ShardID `cbor:"3,keyasint,omitempty"` // requires format level 2
 }
 
 func (a chunkHeader) validate() error {
@@ -112,7 +113,7 @@ func (a chunkHeader) validate() error {
 	return nil
 }
 
-// fileRequest asks for the bytes of a file from a position to its end.
+// fileRequest requests the content of a file from an offset to its end.
 type fileRequest struct {
 	Name   string `cbor:"1,keyasint"`
 	Offset int64  `cbor:"2,keyasint,omitempty"`

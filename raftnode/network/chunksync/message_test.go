@@ -47,7 +47,8 @@ func TestMessages_ValidateLimits(t *testing.T) {
 	}
 }
 
-// Codes are sent: their numbers must not change.
+// TestResponseCodes_AreStable checks the numeric values of the response codes. They are sent to
+// other boxes and must not change.
 func TestResponseCodes_AreStable(t *testing.T) {
 	for err, want := range map[error]responseCode{
 		nil: 1, chunk.ErrMissing: 2, chunk.ErrDamaged: 2, chunk.ErrDiskFull: 3, chunk.ErrInvalidContent: 4, chunk.ErrStopped: 5, io.EOF: 5,
@@ -63,7 +64,7 @@ func TestResponseCodes_AreStable(t *testing.T) {
 	}
 }
 
-// replayStream is a stream that was recorded.
+// replayStream is a stream that replays fixed input and records its output.
 type replayStream struct {
 	in  *bytes.Reader
 	mu  sync.Mutex
@@ -85,7 +86,7 @@ func (s *replayStream) SetDeadline(time.Time) error      { return nil }
 func (s *replayStream) SetReadDeadline(time.Time) error  { return nil }
 func (s *replayStream) SetWriteDeadline(time.Time) error { return nil }
 
-// encodeFrames encodes records as they are sent; raw bytes as they are.
+// encodeFrames encodes messages in their wire format. Byte slices are copied unchanged.
 func encodeFrames(vs ...any) []byte {
 	var b bytes.Buffer
 	for _, v := range vs {
@@ -98,13 +99,13 @@ func encodeFrames(vs ...any) []byte {
 	return b.Bytes()
 }
 
-// disconnectedNetwork is a Network that reaches nobody.
+// disconnectedNetwork is a [transport.Network] that is not connected to any box.
 type disconnectedNetwork struct{ transport.Network }
 
 func (disconnectedNetwork) Handle(string, func(context.Context, ident.BoxID, transport.Stream)) {}
 
-// FuzzServe feeds every service with any bytes: no panic, nothing stored under a wrong
-// name, and only records come back that the asking side would accept.
+// FuzzServe feeds arbitrary bytes to every service. A service must not panic, must not store a
+// chunk under the wrong hash, and must send only responses that a client would accept.
 func FuzzServe(f *testing.F) {
 	body := []byte("eggs")
 	h := chunk.Sum(body)
@@ -144,7 +145,8 @@ func FuzzServe(f *testing.F) {
 	})
 }
 
-// FuzzAnswers feeds the asking sides with any bytes: no panic, and nothing is believed that was not proved.
+// FuzzAnswers feeds arbitrary bytes to the client side. The client must not panic and must not
+// accept unverified data or unconfirmed chunks.
 func FuzzAnswers(f *testing.F) {
 	body := []byte("eggs")
 	h := chunk.Sum(body)
@@ -173,7 +175,8 @@ func FuzzAnswers(f *testing.F) {
 	})
 }
 
-// FuzzRound answers a round with any bytes: it ends, and each errand has one result.
+// FuzzRound answers a batch with arbitrary bytes. The batch must end, and each push must get
+// exactly one result.
 func FuzzRound(f *testing.F) {
 	fresh, copied := chunk.Sum([]byte("eggs")), chunk.Sum([]byte("hen"))
 	f.Add(encodeFrames(response{Code: codeOK, Present: []bool{false, true}}, response{Code: codeKeepalive}, response{Code: codeOK, Hash: fresh}))

@@ -13,8 +13,8 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// QueryAndLease asks which chunks another box has on disk, and has it keep them, also those yet to come,
-// for 7 days.
+// QueryAndLease asks which of the chunks another box has on disk. It also has that box lease them
+// for 7 days, including the chunks that have not arrived there yet.
 func (x *Syncer) QueryAndLease(ctx context.Context, to ident.BoxID, hs []chunk.Hash) ([]bool, error) {
 	var have []bool
 	err := x.retryWithBackoff(ctx, func() (bool, error) {
@@ -34,7 +34,7 @@ func (x *Syncer) QueryAndLease(ctx context.Context, to ident.BoxID, hs []chunk.H
 	return have, nil
 }
 
-// sendHaveRequest asks once about at most batch chunks.
+// sendHaveRequest sends a single have request for at most maxHashesPerRequest chunks.
 func (x *Syncer) sendHaveRequest(ctx context.Context, to ident.BoxID, hs []chunk.Hash) (have []bool, err error) {
 	f, err := x.dial(ctx, to, haveService)
 	if err != nil {
@@ -47,7 +47,7 @@ func (x *Syncer) sendHaveRequest(ctx context.Context, to ident.BoxID, hs []chunk
 	return f.readHaveResponse(len(hs))
 }
 
-// readHaveResponse reads the answer to a question about n chunks.
+// readHaveResponse reads the response to a have request for n chunks.
 func (f *watchedStream) readHaveResponse(n int) ([]bool, error) {
 	var a response
 	if err := f.readMessage(&a); err != nil {
@@ -70,7 +70,8 @@ func (x *Syncer) serveHave(_ context.Context, from ident.BoxID, f *watchedStream
 	}
 }
 
-// answerHaveRequest answers one question, and reports whether its chunks are leased. The error is the stream's.
+// answerHaveRequest answers one have request and reports whether its chunks were leased. It returns
+// only stream errors.
 func (x *Syncer) answerHaveRequest(from ident.BoxID, f *watchedStream) (leased bool, _ error) {
 	var q chunkRequest
 	if err := f.readMessage(&q); err != nil {
@@ -83,7 +84,7 @@ func (x *Syncer) answerHaveRequest(from ident.BoxID, f *watchedStream) (leased b
 	return err == nil, f.writeMessage(response{Code: codeForError(err), Present: have})
 }
 
-// ignoreEOF makes the end of the other side's questions no error.
+// ignoreEOF returns nil for io.EOF, which means that the other side has nothing more to send.
 func ignoreEOF(err error) error {
 	if err == io.EOF {
 		return nil
@@ -91,18 +92,22 @@ func ignoreEOF(err error) error {
 	return err
 }
 
-// Push brings chunks of this box to another. It returns nil only when the other
-// box has said of every one that it is on disk there; it keeps them for 7 days, or until this box lets go. What
-// arrived before an error need not be sent again by the next Push. ErrPeerDiskFull and
-// ErrPeerFailed are the other box's; chunk.ErrMissing and chunk.ErrDamaged are of our own chunks.
+// Push sends chunks from this box to another box. It returns nil only if the other box has
+// confirmed that every chunk is on its disk. The other box keeps the chunks for 7 days, or until
+// this box no longer relies on them. Chunks that arrived before an error are not sent again by the
+// next Push.
+//
+// [ErrPeerDiskFull] and [ErrPeerFailed] refer to the other box. [chunk.ErrMissing] and
+// [chunk.ErrDamaged] refer to the local chunks.
 func (x *Syncer) Push(ctx context.Context, to ident.BoxID, hs []chunk.Hash) error {
 	return x.PushFrom(ctx, to, hs, func(_ context.Context, h chunk.Hash) ([]byte, error) { return x.cfg.Chunks.Get(h) })
 }
 
-// ChunkSource gives the bytes of a chunk.
+// ChunkSource returns the content of a chunk.
 type ChunkSource func(context.Context, chunk.Hash) ([]byte, error)
 
-// PushFrom is Push of chunks that need not be on the disk here.
+// PushFrom is like [Syncer.Push] but reads the chunks with get, so they need not be on the local
+// disk.
 func (x *Syncer) PushFrom(ctx context.Context, to ident.BoxID, hs []chunk.Hash, get ChunkSource) error {
 	hs = slices.Clone(hs)
 	slices.SortFunc(hs, chunk.Hash.Compare)
@@ -114,7 +119,7 @@ func (x *Syncer) PushFrom(ctx context.Context, to ident.BoxID, hs []chunk.Hash, 
 	return nil
 }
 
-// pushWithRetry pushes at most batch chunks, resuming after a broken stream.
+// pushWithRetry pushes at most maxHashesPerRequest chunks. It resumes if a stream breaks.
 func (x *Syncer) pushWithRetry(ctx context.Context, to ident.BoxID, pending []chunk.Hash, get ChunkSource) error {
 	return x.retryWithBackoff(ctx, func() (bool, error) {
 		before := len(pending)
@@ -134,7 +139,8 @@ func (x *Syncer) pushWithRetry(ctx context.Context, to ident.BoxID, pending []ch
 }
 
 // putChunks sends chunks over one stream and returns those that were not confirmed.
-// Invariant: a chunk leaves the list only by the other side's codeOK for it.
+//
+// Invariant: a chunk is removed from the list only when the other side answers codeOK for it.
 func (x *Syncer) putChunks(ctx context.Context, to ident.BoxID, pending []chunk.Hash, get ChunkSource) ([]chunk.Hash, error) {
 	if len(pending) == 0 {
 		return nil, nil
@@ -146,7 +152,7 @@ func (x *Syncer) putChunks(ctx context.Context, to ident.BoxID, pending []chunk.
 	p := &putSession{watchedStream: f, space: x.spaceIDForPeer(ctx, to), inFlight: make(chan struct{}, maxChunksInFlight), confirmed: make(map[chunk.Hash]bool), onStored: storedCallbackFromContext(ctx)}
 	ended := make(chan error, 1)
 	stop := make(chan struct{})
-	go func() { // ends with the last answer or with the stream
+	go func() { // exits after the last response or when the stream ends
 		defer close(stop)
 		ended <- p.readAcks(len(pending))
 	}()
@@ -155,27 +161,27 @@ func (x *Syncer) putChunks(ctx context.Context, to ident.BoxID, pending []chunk.
 		f.stream.Reset()
 		<-ended
 	} else {
-		// The other side's word counts: it may have said why the stream broke, or
-		// have confirmed everything before it broke.
+		// The responses take precedence over a send error. The other side may have reported why the
+		// stream broke, or may have confirmed all chunks before it broke.
 		err = <-ended
 	}
 	f.close(err)
 	return p.unconfirmedChunks(pending), err
 }
 
-// putSession is one stream of chunk-put, seen from the sender.
+// putSession is the sender's state for one chunk-put stream.
 type putSession struct {
 	*watchedStream
 	space    ident.ShardID
-	inFlight chan struct{}    // one for each chunk sent and not answered
+	inFlight chan struct{}    // semaphore with one token per unacknowledged chunk
 	onStored func(chunk.Hash) // see WithStoredCallback; may be nil
 
-	mu        sync.Mutex          // guards sent
-	confirmed map[chunk.Hash]bool // true when confirmed
+	mu        sync.Mutex          // guards confirmed
+	confirmed map[chunk.Hash]bool // the chunks sent so far; true once confirmed
 }
 
-// sendChunks sends the chunks, never more than window ahead of the answers. Its error
-// is final when a chunk of our own is the trouble.
+// sendChunks sends the chunks and keeps at most maxChunksInFlight of them unacknowledged. It
+// returns a permanent error if a local chunk cannot be read.
 func (p *putSession) sendChunks(ctx context.Context, get ChunkSource, hs []chunk.Hash, stop <-chan struct{}) error {
 	for _, h := range hs {
 		select {
@@ -197,7 +203,7 @@ func (p *putSession) sendChunks(ctx context.Context, get ChunkSource, hs []chunk
 	return p.translateError(p.stream.CloseWrite())
 }
 
-// readAcks takes n answers.
+// readAcks reads n acknowledgements.
 func (p *putSession) readAcks(n int) error {
 	for n > 0 {
 		var a response
@@ -238,8 +244,8 @@ func (p *putSession) unconfirmedChunks(hs []chunk.Hash) []chunk.Hash {
 	return slices.DeleteFunc(slices.Clone(hs), func(h chunk.Hash) bool { return p.confirmed[h] })
 }
 
-// servePut stores what another box sends. While one chunk is written to disk the
-// next ones arrive, up to window.
+// servePut stores the chunks that another box sends. While one chunk is being written to disk, the
+// next ones are received, up to maxChunksInFlight.
 func (x *Syncer) servePut(ctx context.Context, from ident.BoxID, f *watchedStream) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -248,7 +254,7 @@ func (x *Syncer) servePut(ctx context.Context, from ident.BoxID, f *watchedStrea
 	sendKeepalive := func() {
 		if time.Since(lastKeepalive) >= keepaliveInterval {
 			lastKeepalive = time.Now()
-			f.writeMessage(response{Code: codeKeepalive}) // an error shows at the next read
+			f.writeMessage(response{Code: codeKeepalive}) // the next read reports any error
 		}
 	}
 	for {
@@ -274,11 +280,11 @@ func (x *Syncer) servePut(ctx context.Context, from ident.BoxID, f *watchedStrea
 	}
 }
 
-// storeAndAck stores a chunk and says so. An error of writing ends the stream, which
-// the reading side notices.
+// storeAndAck stores a received chunk and sends the result to the other box. If sending fails, it
+// resets the stream, which the reading side notices.
 func (x *Syncer) storeAndAck(from ident.BoxID, f *watchedStream, a chunkHeader, b []byte) {
 	err := x.storeReceivedChunk(a.Space, a.Hash, b)
-	if err != nil && !errors.Is(err, chunk.ErrDiskFull) { // that is told in the status
+	if err != nil && !errors.Is(err, chunk.ErrDiskFull) { // a full disk is reported in the box's status
 		x.cfg.Logger.Warn("store chunk of another box", "box", from.Short(), "err", err)
 	}
 	if f.writeMessage(response{Code: codeForError(err), Hash: a.Hash}) != nil {
@@ -286,7 +292,8 @@ func (x *Syncer) storeAndAck(from ident.BoxID, f *watchedStream, a chunkHeader, 
 	}
 }
 
-// acquireStoreSlot waits for room in memory, and tells the other side so.
+// acquireStoreSlot waits until another received chunk may be held in memory. It sends keepalives to
+// the other side while it waits.
 func (x *Syncer) acquireStoreSlot(ctx context.Context, f *watchedStream) error {
 	select {
 	case x.storeSlots <- struct{}{}:

@@ -55,7 +55,8 @@ func TestPush_SplitsLargeRequests(t *testing.T) {
 	})
 }
 
-// The rule that files survive by: nil means confirmed.
+// TestPush_FailsIfAnyChunkIsNotStored checks the rule on which durability depends: a push returns
+// nil only if every chunk was confirmed.
 func TestPush_FailsIfAnyChunkIsNotStored(t *testing.T) {
 	for name, tt := range map[string]struct{ err, want error }{
 		"full":    {chunk.ErrDiskFull, ErrPeerDiskFull},
@@ -149,7 +150,8 @@ func TestPush_FailsFastIfUnreachable(t *testing.T) {
 	})
 }
 
-// A link that swallows everything is found out by the lack of progress.
+// TestPush_DetectsStall checks that a link that silently drops everything is detected by the lack
+// of progress.
 func TestPush_DetectsStall(t *testing.T) {
 	runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
 		bs, hs := makeChunks(20, chunk.MaxSize)
@@ -160,7 +162,7 @@ func TestPush_DetectsStall(t *testing.T) {
 		begin := time.Now()
 		ctx := t.Context()
 		err := b.syncers[annaBox].Push(ctx, bertBox, hs)
-		// The dials that follow the first stall end with the patience too.
+		// The dials that follow the first stall also end after the stall timeout.
 		if !errors.Is(err, ErrStalled) && !errors.Is(err, transport.ErrUnreachable) {
 			t.Errorf("got %v, want ErrStalled or ErrUnreachable", err)
 		}
@@ -170,7 +172,8 @@ func TestPush_DetectsStall(t *testing.T) {
 	})
 }
 
-// Slow is not stalled: at 20 KiB/s one chunk takes longer than the patience.
+// TestPush_ToleratesSlowLink checks that a slow link does not count as stalled. At 20 KiB/s one
+// chunk takes longer than the stall timeout.
 func TestPush_ToleratesSlowLink(t *testing.T) {
 	runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
 		bs, hs := makeChunks(6, chunk.MaxSize)
@@ -186,7 +189,8 @@ func TestPush_ToleratesSlowLink(t *testing.T) {
 	})
 }
 
-// While the card of the other side is slow, neither side holds more than its window.
+// TestPush_BoundsMemoryUse checks that neither side holds more than maxChunksInFlight chunks in
+// memory when the receiver's disk is slow.
 func TestPush_BoundsMemoryUse(t *testing.T) {
 	runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
 		bs, hs := makeChunks(40, 100_000)
@@ -210,7 +214,8 @@ func TestPush_BoundsMemoryUse(t *testing.T) {
 	})
 }
 
-// A sender that does not wait for answers gets no more memory for it.
+// TestServePut_AppliesBackpressure checks that a sender that does not wait for acknowledgements
+// cannot make the receiver use more memory.
 func TestServePut_AppliesBackpressure(t *testing.T) {
 	runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
 		b.stores[bertBox].putDelay = time.Second
@@ -238,7 +243,8 @@ func TestServePut_AppliesBackpressure(t *testing.T) {
 	})
 }
 
-// Whoever waits for memory of the other side is told so, and does not give up.
+// TestPush_WaitsForStoreSlot checks that a sender that waits for memory on the receiver gets
+// keepalives and does not time out.
 func TestPush_WaitsForStoreSlot(t *testing.T) {
 	runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
 		bs, hs := makeChunks(3, 1000)
@@ -260,7 +266,8 @@ func TestPush_WaitsForStoreSlot(t *testing.T) {
 	})
 }
 
-// All peers together get no more memory than maxBufferedChunks chunks, and all get through.
+// TestServePut_SharesStoreSlotsAmongSenders checks that all senders together occupy at most
+// maxBufferedChunks chunks of memory, and that all of them succeed.
 func TestServePut_SharesStoreSlotsAmongSenders(t *testing.T) {
 	boxes := []ident.BoxID{annaBox, "p1", "p2", "p3", "p4", "p5", "p6", "p7"}
 	runWithBoxes(t, boxes, func(t *testing.T, b *testEnv) {
@@ -316,7 +323,8 @@ func TestPush_RejectsInvalidAcks(t *testing.T) {
 	}
 }
 
-// Whatever the link does: when Push says nil, everything is there.
+// TestPush_SurvivesRandomFaults checks under random outages and restarts that all chunks have
+// arrived whenever a push returns nil.
 func TestPush_SurvivesRandomFaults(t *testing.T) {
 	for seed := range uint64(20) {
 		runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {

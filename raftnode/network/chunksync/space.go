@@ -9,18 +9,20 @@ import (
 
 type spaceKey struct{}
 
-// WithSpace says of which space the chunks are that are pushed or fetched with the context: a box gives each person their own room.
+// WithSpace returns a context that attributes the chunks pushed or fetched with it to a space. A
+// box needs the space to charge the chunks to its owner's quota.
 func WithSpace(ctx context.Context, space ident.ShardID) context.Context {
 	return context.WithValue(ctx, spaceKey{}, space)
 }
 
-// spaceFromContext is zero where For was not said.
+// spaceFromContext returns the space set by [WithSpace], or zero if there is none.
 func spaceFromContext(ctx context.Context) ident.ShardID {
 	space, _ := ctx.Value(spaceKey{}).(ident.ShardID)
 	return space
 }
 
-// spaceIDForPeer is what a box is told of that.
+// spaceIDForPeer returns the space to send to a box along with a chunk. It is zero if the box does
+// not support space IDs.
 func (x *Syncer) spaceIDForPeer(ctx context.Context, to ident.BoxID) ident.ShardID {
 	if x.cfg.SupportsSpaceID == nil || !x.cfg.SupportsSpaceID(to) {
 		return 0
@@ -28,7 +30,7 @@ func (x *Syncer) spaceIDForPeer(ctx context.Context, to ident.BoxID) ident.Shard
 	return spaceFromContext(ctx)
 }
 
-// storeReceivedChunk stores a chunk that came from another box.
+// storeReceivedChunk stores a chunk that was received from another box.
 func (x *Syncer) storeReceivedChunk(space ident.ShardID, h chunk.Hash, b []byte) error {
 	if x.cfg.StoreReceived == nil {
 		return x.cfg.Chunks.PutNamed(h, b)

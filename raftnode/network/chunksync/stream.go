@@ -11,25 +11,25 @@ import (
 	"redhen/raftnode/network/transport"
 )
 
-// progressBlockSize is how many bytes count as progress: a stream that moves fewer within
-// Config.StallTimeout is given up.
+// progressBlockSize is the number of bytes that counts as progress. A stream that transfers less
+// within [Config.StallTimeout] is reset.
 const progressBlockSize = 32 << 10
 
-// message is what travels in a frame.
+// message is a protocol message. Each message is sent in one frame.
 type message interface{ validate() error }
 
-// watchedStream is a stream that breaks when its context ends or it makes no progress. One
-// goroutine may read while others write.
+// watchedStream is a stream that is reset when its context is canceled or when it stops making
+// progress. One goroutine may read while others write.
 type watchedStream struct {
 	stream           transport.Stream
 	reader           *bufio.Reader
 	stallTimeout     time.Duration
-	releaseSlot      func() // gives the lane back; nil when there is none
+	releaseSlot      func() // releases the outbound stream slot; nil if there is none
 	stopContextWatch func() bool
 
-	writeMu sync.Mutex // held while a record and its bytes are written
+	writeMu sync.Mutex // held while a message and its payload are written
 
-	mu         sync.Mutex // guards all below
+	mu         sync.Mutex // guards the fields below
 	stallTimer *time.Timer
 	stalled    bool
 	closed     bool
@@ -54,7 +54,7 @@ func (f *watchedStream) abortStalled() {
 	}
 }
 
-// resetStallTimer grants another patience.
+// resetStallTimer records progress by restarting the stall timer.
 func (f *watchedStream) resetStallTimer() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -63,14 +63,16 @@ func (f *watchedStream) resetStallTimer() {
 	}
 }
 
-// pauseStallTimer stops the watch until the next progress, while this side is the one that waits.
+// pauseStallTimer stops the stall timer until the next progress. It is used while this side causes
+// the delay.
 func (f *watchedStream) pauseStallTimer() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.stallTimer.Stop()
 }
 
-// translateError returns why the stream failed: our own impatience rather than the reset it led to.
+// translateError returns the real cause of a stream error. If the stall timer reset the stream, it
+// returns [ErrStalled] instead of the resulting reset error.
 func (f *watchedStream) translateError(err error) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -80,7 +82,7 @@ func (f *watchedStream) translateError(err error) error {
 	return err
 }
 
-// close ends the stream: cleanly, or with a reset when err is not nil.
+// close closes the stream cleanly if err is nil, and resets it otherwise.
 func (f *watchedStream) close(err error) {
 	f.mu.Lock()
 	closed := f.closed
@@ -101,7 +103,8 @@ func (f *watchedStream) close(err error) {
 	}
 }
 
-// readMessage reads one record; io.EOF when the other side is done.
+// readMessage reads and validates one message. It returns io.EOF when the other side has finished
+// sending.
 func (f *watchedStream) readMessage(r message) error {
 	if err := wire.Read(f.reader, maxMessageSize, r); err != nil {
 		return f.translateError(err)
@@ -110,7 +113,8 @@ func (f *watchedStream) readMessage(r message) error {
 	return r.validate()
 }
 
-// readBytes fills b, and calls between after every piece when it is not nil.
+// readBytes fills b. If afterBlock is not nil, it is called after each block of progressBlockSize
+// bytes.
 func (f *watchedStream) readBytes(b []byte, afterBlock func()) error {
 	for len(b) > 0 {
 		n, err := io.ReadFull(f.reader, b[:min(progressBlockSize, len(b))])
@@ -125,7 +129,7 @@ func (f *watchedStream) readBytes(b []byte, afterBlock func()) error {
 	return nil
 }
 
-// writeMessage writes one record and the bytes that belong to it.
+// writeMessage writes one message followed by its payload b.
 func (f *watchedStream) writeMessage(r message, b ...byte) error {
 	f.writeMu.Lock()
 	defer f.writeMu.Unlock()
@@ -143,7 +147,7 @@ func (f *watchedStream) writeMessage(r message, b ...byte) error {
 	return nil
 }
 
-// writeFrom writes all that r has.
+// writeFrom copies all data from r to the stream.
 func (f *watchedStream) writeFrom(r io.Reader) error {
 	f.writeMu.Lock()
 	defer f.writeMu.Unlock()
@@ -172,7 +176,7 @@ func (f *watchedStream) writeBlock(b []byte) error {
 	return nil
 }
 
-// eofAsUnexpected makes an end within a record an error.
+// eofAsUnexpected converts io.EOF to io.ErrUnexpectedEOF, for places where the stream must not end.
 func eofAsUnexpected(err error) error {
 	if err == io.EOF {
 		return io.ErrUnexpectedEOF

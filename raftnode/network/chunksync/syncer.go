@@ -1,5 +1,11 @@
-// Package chunksync moves chunks and files between boxes: it is the path by which
-// what people keep reaches the other houses.
+// Package chunksync transfers chunks and files between boxes. It is how users' data is replicated
+// to other houses.
+//
+// A chunk is a piece of a file, named by its hash, and belongs to a space (a file tree). A holder
+// is a box that may have a chunk. A lease is a box's promise to keep a chunk for some time even
+// though no file references it yet. A claim records that a chunk has been requested from a holder,
+// so that it is not transferred twice. A box's format level tells which protocol features it
+// supports.
 package chunksync
 
 import (
@@ -15,7 +21,7 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// The services, each version of a protocol under its own name.
+// The names of the services. Each version of a protocol has its own name.
 const (
 	haveService = "redhen/have/1"
 	putService  = "redhen/chunk-put/1"
@@ -23,64 +29,71 @@ const (
 	fileService = "redhen/file/1"
 )
 
-// What bounds the memory and the patience of both sides.
+// Limits on memory use and waiting time, for both sides of a transfer.
 const (
-	maxChunksInFlight   = 4                  // chunks under way on one stream: 4 MiB
-	maxStreamsPerPeer   = 4                  // streams of one service that a box serves to one other, and asks of it
-	maxBufferedChunks   = 16                 // chunks that are in memory to be stored for others, over all streams
-	maxHashesPerRequest = 1024               // hashes in one question
-	leaseDuration       = 7 * 24 * time.Hour // how long the other side keeps what we asked for
-	maxLeaseDuration    = 8 * 24 * time.Hour // how long we let others have it
-	storeSlotTimeout    = 5 * time.Minute    // how long a peer may wait for a slot
-	keepaliveInterval   = 5 * time.Second    // how often a peer is told that we are at it
+	maxChunksInFlight   = 4  // unacknowledged chunks on one stream (4 MiB)
+	maxStreamsPerPeer   = 4  // streams per service and peer, both incoming and outgoing
+	maxBufferedChunks   = 16 // received chunks held in memory until stored, across all streams
+	maxHashesPerRequest = 1024
+	leaseDuration       = 7 * 24 * time.Hour // how long this box asks the other box to keep chunks
+	maxLeaseDuration    = 8 * 24 * time.Hour // longest lease that this box grants
+	storeSlotTimeout    = 5 * time.Minute    // how long a peer may wait for a store slot
+	keepaliveInterval   = 5 * time.Second    // how often a waiting peer is sent codeKeepalive
 	defaultStallTimeout = 30 * time.Second
 )
 
 var (
-	// ErrPeerDiskFull says that the disk of the other box is full.
+	// ErrPeerDiskFull means that the disk of the other box is full.
 	ErrPeerDiskFull = errors.New("disk of the other box is full")
-	// ErrPeerFailed says that the other box could not do it and that asking again does not help now.
+	// ErrPeerFailed means that the request failed on the other box and that retrying now will not
+	// help.
 	ErrPeerFailed = errors.New("the other box could not do it")
-	// ErrStalled says that the other side made no progress for as long as Config.StallTimeout.
+	// ErrStalled means that the other side made no progress for [Config.StallTimeout].
 	ErrStalled = errors.New("no progress")
-	// ErrPeerBusy says that the other box serves this box on enough streams already.
+	// ErrPeerBusy means that the other box is already serving the maximum number of streams for
+	// this box.
 	ErrPeerBusy = errors.New("the other box is busy")
-	// ErrFileNotOffered says that the other box does not offer the file (any more).
+	// ErrFileNotOffered means that the other box does not offer the file, or has withdrawn it.
 	ErrFileNotOffered = errors.New("file not offered")
-	// ErrContentMismatch says that a file or chunk arrived whole and is not what it was said to be.
+	// ErrContentMismatch means that a file or chunk was transferred completely but does not match
+	// its expected hash or size.
 	ErrContentMismatch = errors.New("not the bytes that were named")
-	// errProtocolViolation says that the other side broke the protocol.
+	// errProtocolViolation means that the other side violated the protocol.
 	errProtocolViolation = errors.New("protocol broken")
 )
 
-// ChunkStore is what exchange needs of the chunk store; *chunk.Store is one.
+// ChunkStore is the part of the chunk store that this package uses. [chunk.Store] implements it.
 type ChunkStore interface {
-	// Get returns a chunk verified, or an error that is chunk.ErrMissing or chunk.ErrDamaged.
+	// Get returns a verified chunk, or an error that matches [chunk.ErrMissing] or
+	// [chunk.ErrDamaged].
 	Get(h chunk.Hash) ([]byte, error)
-	// PutNamed verifies and stores a chunk; on return it is on disk.
+	// PutNamed verifies and stores a chunk. The chunk is on disk when the call returns.
 	PutNamed(h chunk.Hash, b []byte) error
 	Has(h chunk.Hash) bool
-	// LeaseToHolder promises to keep chunks, also those yet to come, until a time in
-	// milliseconds since the Unix epoch, and reports which are on disk.
+	// LeaseToHolder promises to keep the chunks, including those that have not arrived yet, until
+	// the given time in milliseconds since the Unix epoch. It reports which of the chunks are on
+	// disk.
 	LeaseToHolder(who chunk.HolderSet, hs []chunk.Hash, until int64) ([]bool, error)
 }
 
 var _ ChunkStore = (*chunk.Store)(nil)
 
-// Config says what an Exchange works with.
+// Config configures a [Syncer].
 type Config struct {
 	Net    transport.Network
 	Chunks ChunkStore
-	// StoreReceived stores a chunk of a space (zero: not known) that came from another box; ChunkStore.PutNamed when nil.
+	// StoreReceived stores a chunk that was received from another box. The space is zero if it is
+	// unknown. If the function is nil, [chunk.Store.PutNamed] is used.
 	StoreReceived func(space ident.ShardID, h chunk.Hash, b []byte) error
-	// SupportsSpaceID reports whether a box may be told of which space a chunk is, as from level 2 on; none when nil.
+	// SupportsSpaceID reports whether a box may be told which space a chunk belongs to, which
+	// requires format level 2. If the function is nil, no box is told.
 	SupportsSpaceID func(ident.BoxID) bool
-	// StallTimeout is how long a stream may rest without progress, whatever it carries
-	// in all; 30 s when zero.
+	// StallTimeout is how long a stream may go without progress, regardless of the total size of
+	// the transfer. Zero means 30 seconds.
 	StallTimeout time.Duration
-	// Now is the clock of the chunk store's leases; time.Now when nil.
+	// Now is the clock that the chunk store uses for leases. Nil means time.Now.
 	Now func() time.Time
-	// Logger is told of boxes that send wrong bytes; slog.Default when nil.
+	// Logger receives warnings about boxes that send corrupt data. Nil means slog.Default.
 	Logger *slog.Logger
 }
 
@@ -103,20 +116,20 @@ func (c *Config) validate() error {
 	return nil
 }
 
-// Syncer serves the chunks and offered files of this box to others, and asks
-// others for theirs. Its methods may be called from any goroutine.
+// Syncer serves this box's chunks and offered files to other boxes, and requests theirs. Its
+// methods are safe for concurrent use.
 type Syncer struct {
 	cfg             Config
-	storeSlots      chan struct{} // one for each chunk in memory that is to be stored for others
+	storeSlots      chan struct{} // semaphore for received chunks that are held in memory
 	outboundLimiter streamLimiter
 	claims          *claimTable
 
-	mu             sync.Mutex // guards all below
+	mu             sync.Mutex // guards the fields below
 	inboundStreams map[peerService]int
-	offeredFiles   map[string]string // name → path
+	offeredFiles   map[string]string // maps an offered name to its path
 }
 
-// New registers the services with the network.
+// New returns a [Syncer] and registers its services with the network.
 func New(cfg Config) (*Syncer, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
@@ -138,8 +151,8 @@ func New(cfg Config) (*Syncer, error) {
 	return x, nil
 }
 
-// registerService registers a service that at most maxStreamsPerPeer streams of one box use at a time.
-// A handler's error ends its stream with a reset.
+// registerService registers the handler of a service. Each box may use the service on at most
+// maxStreamsPerPeer streams at a time. If the handler returns an error, its stream is reset.
 func (x *Syncer) registerService(service string, fn func(context.Context, ident.BoxID, *watchedStream) error) {
 	x.cfg.Net.Handle(service, func(ctx context.Context, from ident.BoxID, s transport.Stream) {
 		f := newWatchedStream(ctx, s, x.cfg.StallTimeout)
@@ -174,8 +187,8 @@ func (x *Syncer) releaseInbound(l peerService) {
 	}
 }
 
-// dial opens a stream to a service when fewer than maxStreamsPerPeer are open, and waits for that.
-// The caller ends the flow with close.
+// dial opens a stream to a service of another box. It first waits until fewer than
+// maxStreamsPerPeer such streams are open. The caller must close the stream.
 func (x *Syncer) dial(ctx context.Context, to ident.BoxID, service string) (*watchedStream, error) {
 	release, err := x.outboundLimiter.acquire(ctx, peerService{to, service})
 	if err != nil {
@@ -193,19 +206,22 @@ func (x *Syncer) dial(ctx context.Context, to ident.BoxID, service string) (*wat
 	return f, nil
 }
 
-// peerService is a service of or for another box.
+// peerService identifies one service between this box and another, in either direction.
 type peerService struct {
 	box     ident.BoxID
 	service string
 }
 
-// streamLimiter bounds the streams that this box opens. One of a lane is kept for what is the
-// keeper's own (transport.WithKeeperTraffic), so that it never waits for the rest.
+// streamLimiter limits the number of streams that this box opens to each service of each peer. One
+// stream of each is reserved for the keeper's own traffic (see transport.WithKeeperTraffic), so
+// that this traffic never waits for other traffic.
 type streamLimiter struct {
 	mu             sync.Mutex
-	slotsByService map[peerService]streamSlots // never more than boxes × services
+	slotsByService map[peerService]streamSlots // at most boxes × services entries
 }
 
+// streamSlots holds two semaphores. Every stream takes a slot in total, and a stream that is not
+// the keeper's own traffic also takes a slot in nonKeeper.
 type streamSlots struct{ total, nonKeeper chan struct{} }
 
 func (l *streamLimiter) acquire(ctx context.Context, to peerService) (release func(), err error) {
@@ -239,14 +255,14 @@ func acquireSlot(ctx context.Context, sem chan struct{}) error {
 	}
 }
 
-// permanentError marks an error that another try would only repeat.
+// permanentError wraps an error that a retry would only repeat.
 type permanentError struct{ error }
 
-// Unwrap returns the marked error.
+// Unwrap returns the wrapped error.
 func (f permanentError) Unwrap() error { return f.error }
 
-// retryWithBackoff tries until it works, the error is final, or four tries in a row
-// brought no progress.
+// retryWithBackoff calls try, with increasing delays, until it succeeds, returns a permanent error,
+// or fails four times in a row without progress.
 func (x *Syncer) retryWithBackoff(ctx context.Context, try func() (progress bool, err error)) error {
 	delays := [...]time.Duration{250 * time.Millisecond, time.Second, 4 * time.Second}
 	for n := 0; ; n++ {

@@ -24,19 +24,19 @@ const (
 	dodoBox = ident.BoxID("box-dodo")
 )
 
-// memStore is a chunk store in memory that can be slow and fail.
+// memStore is an in-memory chunk store that can be made slow or made to fail.
 type memStore struct {
 	mu            sync.Mutex
 	chunks        map[chunk.Hash][]byte
 	leases        map[chunk.Hash]int64
 	gets          int
 	puts          int
-	activePuts    int           // now
-	maxActivePuts int           // maxActivePuts of putting
-	putDelay      time.Duration // of a put
+	activePuts    int           // puts in progress
+	maxActivePuts int           // peak of activePuts
+	putDelay      time.Duration // duration of each put
 	putError      func(h chunk.Hash) error
-	onPut         func(n int) // told before the n-th put
-	corruptReads  bool        // Get returns wrong bytes
+	onPut         func(n int) // called before the nth put
+	corruptReads  bool        // makes Get return corrupt data
 }
 
 var _ ChunkStore = (*memStore)(nil)
@@ -122,7 +122,7 @@ func (m *memStore) assertHasAll(t *testing.T, hs []chunk.Hash) {
 	}
 }
 
-// makeChunks makes n distinct chunks of the given size.
+// makeChunks returns n distinct chunks of the given size and their hashes.
 func makeChunks(n, size int) (bs [][]byte, hs []chunk.Hash) {
 	for i := range n {
 		b := []byte(strings.Repeat(fmt.Sprintf("chunk %8d ", i), size/15+1))[:size]
@@ -132,7 +132,7 @@ func makeChunks(n, size int) (bs [][]byte, hs []chunk.Hash) {
 	return bs, hs
 }
 
-// testEnv is a mesh of boxes with an Exchange each.
+// testEnv is an in-memory network of boxes, each with its own [Syncer].
 type testEnv struct {
 	*transport.MemNetwork
 	t       *testing.T
@@ -154,7 +154,8 @@ func newTestEnv(t *testing.T, boxes ...ident.BoxID) *testEnv {
 	return b
 }
 
-// startBox joins the box, anew if it was in.
+// startBox connects a box to the network. If the box is already connected, this simulates a
+// restart.
 func (b *testEnv) startBox(box ident.BoxID) {
 	b.t.Helper()
 	net := b.Join(box)
@@ -165,7 +166,7 @@ func (b *testEnv) startBox(box ident.BoxID) {
 	b.syncers[box], b.nets[box] = x, net
 }
 
-// addChunks gives chunks to boxes.
+// addChunks adds chunks directly to the stores of the given boxes.
 func (b *testEnv) addChunks(bs [][]byte, boxes ...ident.BoxID) {
 	for _, box := range boxes {
 		for _, c := range bs {
@@ -174,7 +175,8 @@ func (b *testEnv) addChunks(bs [][]byte, boxes ...ident.BoxID) {
 	}
 }
 
-// runWithBoxes runs the test in a bubble with the boxes given and closes the mesh at the end.
+// runWithBoxes runs fn in a synctest bubble with the given boxes, and closes the network
+// afterwards.
 func runWithBoxes(t *testing.T, boxes []ident.BoxID, fn func(t *testing.T, b *testEnv)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -197,7 +199,8 @@ func TestNew_RejectsInvalidConfig(t *testing.T) {
 	}
 }
 
-// A box serves another on maxStreamsPerPeer streams of a service and no more, whatever the other does.
+// TestServe_RejectsExcessStreamsAsBusy checks that a box serves at most maxStreamsPerPeer streams
+// of a service to another box, however many that box opens.
 func TestServe_RejectsExcessStreamsAsBusy(t *testing.T) {
 	runWithBoxes(t, []ident.BoxID{annaBox, bertBox, carlBox}, func(t *testing.T, b *testEnv) {
 		dial := func(from ident.BoxID) *watchedStream {
@@ -221,14 +224,15 @@ func TestServe_RejectsExcessStreamsAsBusy(t *testing.T) {
 		if _, err := b.syncers[carlBox].getFromHolder(t.Context(), bertBox, chunk.Sum([]byte("x"))); !errors.Is(err, chunk.ErrMissing) {
 			t.Errorf("another box is kept out: %v", err)
 		}
-		time.Sleep(defaultStallTimeout) // the idle ones are given up
+		time.Sleep(defaultStallTimeout) // the idle streams time out
 		if _, err := b.syncers[annaBox].getFromHolder(t.Context(), bertBox, chunk.Sum([]byte("x"))); !errors.Is(err, chunk.ErrMissing) {
 			t.Errorf("after the others were given up: %v", err)
 		}
 	})
 }
 
-// Callers that want more streams than are served wait for each other.
+// TestDial_QueuesExcessCallers checks that callers wait for each other when they need more streams
+// than the other box serves.
 func TestDial_QueuesExcessCallers(t *testing.T) {
 	runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
 		bs, hs := makeChunks(20, 1000)

@@ -6,13 +6,15 @@ import (
 	"redhen/provision/ident"
 )
 
-// overdueState is whether a box is heard in time.
+// overdueState records whether a box is overdue, which means that its next expected frame has not
+// arrived in time.
 type overdueState struct {
 	isOverdue     bool
-	becameOverdue chan struct{} // closed when it becomes overdue; nil while nobody waits for that
+	becameOverdue chan struct{} // closed when the box becomes overdue; nil if nobody is waiting
 }
 
-// SetOverdue notes that the next sign of a box should have come, or that one has.
+// SetOverdue marks a box as overdue when its next frame is late, or clears the mark when a frame
+// has arrived.
 func (l *Tracker) SetOverdue(box ident.BoxID, overdue bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -24,14 +26,15 @@ func (l *Tracker) SetOverdue(box ident.BoxID, overdue bool) {
 	l.overdue[box] = d
 }
 
-// IsOverdue reports whether a box is not worth waiting for, where another can be asked. It says so sooner than There, and errs more often.
+// IsOverdue reports whether a box is not worth waiting for if another box can be asked instead. It
+// detects a failure sooner than [Tracker.IsOnline], but gives more false alarms.
 func (l *Tracker) IsOverdue(box ident.BoxID) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.overdue[box].isOverdue
 }
 
-// OverdueSignal returns a channel that is closed when a box next becomes overdue.
+// OverdueSignal returns a channel that is closed when the box next becomes overdue.
 func (l *Tracker) OverdueSignal(box ident.BoxID) <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -43,11 +46,12 @@ func (l *Tracker) OverdueSignal(box ident.BoxID) <-chan struct{} {
 	return d.becameOverdue
 }
 
-// WithCancelOnOverdue returns a context that ends then, too.
+// WithCancelOnOverdue returns a copy of ctx that is also canceled when the box next becomes
+// overdue.
 func (l *Tracker) WithCancelOnOverdue(ctx context.Context, box ident.BoxID) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	overdue := l.OverdueSignal(box)
-	go func() { // ends with ctx
+	go func() { // exits when ctx is canceled
 		defer cancel()
 		select {
 		case <-overdue:

@@ -1,5 +1,6 @@
-// Package peer is the other boxes of the circle as this one sees them: who they are, when each was heard, how far it
-// is, and how one asks it a question.
+// Package peer tracks the other boxes of the circle and makes remote procedure calls to them. A
+// [Tracker] knows which boxes are members, when each last sent a heartbeat, and the round-trip time
+// to each. The members come from the roster, the signed list of the circle's boxes.
 package peer
 
 import (
@@ -14,31 +15,33 @@ import (
 )
 
 const (
-	// OfflineTimeout is for how long a box counts as there after its last beat.
+	// OfflineTimeout is how long a box counts as online after its last heartbeat.
 	OfflineTimeout = 4 * time.Second
-	// maxClockSampleAge is for how long its clock does.
+	// maxClockSampleAge is how long the clock reading in a box's last heartbeat remains usable.
 	maxClockSampleAge = 24 * time.Hour
 )
 
-// Tracker is the other boxes. Its methods are safe for concurrent use.
+// Tracker tracks the membership, liveness and latency of the other boxes. Its methods are safe for
+// concurrent use.
 type Tracker struct {
 	self      ident.BoxID
 	now       func() time.Time
 	startedAt time.Time
 
-	mu                 sync.Mutex           // guards what follows
-	members            map[ident.BoxID]bool // this box may be among them
-	newerRosterMembers []roster.Box         // see Meet
+	mu                 sync.Mutex           // guards the fields below
+	members            map[ident.BoxID]bool // may include this box
+	newerRosterMembers []roster.Box         // see SetNewerRoster
 	houses             map[ident.BoxID]ident.HouseID
 	lastHeartbeat      map[ident.BoxID]heartbeatTimes
-	rtt                map[ident.BoxID]time.Duration // round trip of the last beat, while the box is there
+	rtt                map[ident.BoxID]time.Duration // round-trip time of the last heartbeat, while the box is online
 	overdue            map[ident.BoxID]overdueState
 }
 
-// heartbeatTimes is when a box was heard, by the clock here and by its own.
+// heartbeatTimes holds the times of a heartbeat: when it arrived by the local clock, and when it
+// was sent by the sender's clock.
 type heartbeatTimes struct{ receivedAt, sentAt time.Time }
 
-// NewTracker returns one that knows nobody.
+// NewTracker returns a [Tracker] with no members.
 func NewTracker(self ident.BoxID, now func() time.Time) *Tracker {
 	return &Tracker{
 		self: self, now: now, startedAt: now(),
@@ -47,7 +50,7 @@ func NewTracker(self ident.BoxID, now func() time.Time) *Tracker {
 	}
 }
 
-// AddMembers counts boxes as members until the next Follow.
+// AddMembers treats the boxes as members until the next call to [Tracker.UpdateFromRoster].
 func (l *Tracker) AddMembers(boxes []ident.BoxID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -56,14 +59,16 @@ func (l *Tracker) AddMembers(boxes []ident.BoxID) {
 	}
 }
 
-// SetNewerRoster has Follow count the members of a later roster, too, until its own has heard of them.
+// SetNewerRoster makes [Tracker.UpdateFromRoster] also include the members of a roster that is
+// newer than the local one. Each such box is included until the local roster lists it.
 func (l *Tracker) SetNewerRoster(newer *roster.State) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.newerRosterMembers = newer.Members()
 }
 
-// UpdateFromRoster takes members and houses from a roster; nil changes nothing.
+// UpdateFromRoster replaces the members and their houses with those of a roster. It does nothing if
+// r is nil.
 func (l *Tracker) UpdateFromRoster(r *roster.State) {
 	if r == nil {
 		return
@@ -84,45 +89,48 @@ func (l *Tracker) UpdateFromRoster(r *roster.State) {
 	l.members, l.houses = active, houses
 }
 
-// OtherMembers returns the other members, sorted.
+// OtherMembers returns the members other than this box, sorted by ID.
 func (l *Tracker) OtherMembers() []ident.BoxID {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(l.members)), func(b ident.BoxID) bool { return b == l.self })
 }
 
-// HasNoPeers reports whether there is no other member.
+// HasNoPeers reports whether there is no member other than this box.
 func (l *Tracker) HasNoPeers() bool { return len(l.OtherMembers()) == 0 }
 
-// IsMember reports whether a box is a member.
+// IsMember reports whether a box is an active member of the circle.
 func (l *Tracker) IsMember(box ident.BoxID) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.members[box]
 }
 
-// HouseOf returns where a box stands, or stood.
+// HouseOf returns the house of a current or former member.
 func (l *Tracker) HouseOf(box ident.BoxID) ident.HouseID {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.houses[box]
 }
 
-// RecordHeartbeat notes a beat: what the clock of its box showed, and the round trip.
+// RecordHeartbeat records a heartbeat from a box, with the sender's clock reading and the
+// round-trip time.
 func (l *Tracker) RecordHeartbeat(box ident.BoxID, sent time.Time, rtt time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.lastHeartbeat[box], l.rtt[box] = heartbeatTimes{l.now(), sent}, rtt
 }
 
-// ForgetRTT forgets how far a box is: it must not be asked before those that are there.
+// ForgetRTT discards the round-trip time of a box that has gone silent, so that the box is not
+// asked before those that are online.
 func (l *Tracker) ForgetRTT(box ident.BoxID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.rtt, box)
 }
 
-// IsOnline reports whether a box was heard lately, or is this one.
+// IsOnline reports whether a box has sent a heartbeat within [OfflineTimeout]. It is always true
+// for this box.
 func (l *Tracker) IsOnline(box ident.BoxID) bool {
 	if box == l.self {
 		return true
@@ -132,12 +140,14 @@ func (l *Tracker) IsOnline(box ident.BoxID) bool {
 	return l.now().Sub(l.lastHeartbeat[box].receivedAt) < OfflineTimeout
 }
 
-// MayBeOnline is There, or that this box has only just started.
+// MayBeOnline is like [Tracker.IsOnline], but is also true for every box just after this box has
+// started.
 func (l *Tracker) MayBeOnline(box ident.BoxID) bool {
 	return l.IsOnline(box) || l.now().Sub(l.startedAt) < OfflineTimeout
 }
 
-// SortByRTT orders boxes by the round trip of their last beat, those without one, or overdue, last.
+// SortByRTT returns the boxes sorted by the round-trip time of their last heartbeat. Boxes that are
+// overdue or have no round-trip time come last.
 func (l *Tracker) SortByRTT(boxes []ident.BoxID) []ident.BoxID {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -150,10 +160,11 @@ func (l *Tracker) SortByRTT(boxes []ident.BoxID) []ident.BoxID {
 	return slices.SortedStableFunc(slices.Values(boxes), func(a, b ident.BoxID) int { return cmp.Compare(rttOf(a), rttOf(b)) })
 }
 
-// PeerClocks returns what the clocks of those show now that were heard within a day.
+// PeerClocks estimates the current clock reading of each box that has sent a heartbeat within the
+// last day.
 func (l *Tracker) PeerClocks() []time.Time { return l.estimateClocks(maxClockSampleAge) }
 
-// OnlinePeerClocks is Clocks for those that are there.
+// OnlinePeerClocks is like [Tracker.PeerClocks] but includes only the boxes that are online.
 func (l *Tracker) OnlinePeerClocks() []time.Time { return l.estimateClocks(OfflineTimeout) }
 
 func (l *Tracker) estimateClocks(maxAge time.Duration) (readings []time.Time) {

@@ -13,23 +13,24 @@ import (
 	"redhen/raftnode/network/transport"
 )
 
-// CallTimeout is the time for one call from box to box.
+// CallTimeout is the time limit for one call between boxes.
 const CallTimeout = 30 * time.Second
 
 const (
-	maxRequestSize = 2 << 20 // bytes: twice the largest entry
-	listPageSize   = 1024    // rows
+	maxRequestSize = 2 << 20 // in bytes; twice the largest log entry
+	listPageSize   = 1024    // elements in one page of a list response
 	maxListPages   = 4096
 )
 
-// RPC is how boxes ask each other: one question on a stream, and one answer or a list.
+// RPC makes and serves remote procedure calls between boxes. Each call uses one stream, which
+// carries one request and either one response or a list.
 type RPC struct {
 	Net    transport.Network
 	Logger *slog.Logger
-	Ready  <-chan struct{} // questions to this box wait until it is closed
+	Ready  <-chan struct{} // incoming requests wait until this channel is closed
 }
 
-// Call asks another box one question and reads one answer.
+// Call sends one request to a service of another box and reads one response.
 func (l RPC) Call(ctx context.Context, to ident.BoxID, service string, request, response any) error {
 	return l.roundTrip(ctx, to, service, request, func(s transport.Stream) error {
 		s.CloseWrite()
@@ -37,7 +38,8 @@ func (l RPC) Call(ctx context.Context, to ident.BoxID, service string, request, 
 	})
 }
 
-// CallList asks a question whose answer is a list: in parts, the last one empty.
+// CallList sends a request whose response is a list. The list arrives in pages, and an empty page
+// ends it.
 func CallList[T any](ctx context.Context, l RPC, to ident.BoxID, service string, request any) (list []T, _ error) {
 	err := l.roundTrip(ctx, to, service, request, func(s transport.Stream) error {
 		for len(list) <= maxListPages*listPageSize {
@@ -71,12 +73,13 @@ func (l RPC) roundTrip(ctx context.Context, to ident.BoxID, service string, requ
 	return nil
 }
 
-// Serve answers Call. After an error the other box gets no answer.
+// Serve registers a handler for requests made with [RPC.Call]. If the handler returns an error, the
+// caller gets no response.
 func Serve[Q, A any](l RPC, service string, handler func(context.Context, ident.BoxID, Q) (A, error)) {
 	registerHandler(l, service, handler, func(s transport.Stream, a A) error { return wire.Write(s, a) })
 }
 
-// ServeList answers CallList.
+// ServeList registers a handler for requests made with [CallList].
 func ServeList[Q, T any](l RPC, service string, handler func(context.Context, ident.BoxID, Q) ([]T, error)) {
 	registerHandler(l, service, handler, func(s transport.Stream, list []T) error {
 		for _, page := range append(slices.Collect(slices.Chunk(list, listPageSize)), []T{}) {

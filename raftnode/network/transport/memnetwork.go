@@ -15,56 +15,61 @@ import (
 	"redhen/provision/ident"
 )
 
-// What one directed link of a Mesh holds at most; further frames are lost.
+// Limits on the frames and bytes in flight on one directed link of a [MemNetwork]. Further frames
+// are dropped.
 const (
 	maxLinkFrames = 4096
 	maxLinkBytes  = 16 << 20
 )
 
-// LinkConfig is how one direction between two boxes behaves. The zero value is a perfect link.
+// LinkConfig describes the behavior of one direction between two boxes. The zero value is a perfect
+// link.
 type LinkConfig struct {
 	Latency time.Duration
-	// Jitter is added to Latency, uniform from zero; frames overtake each other then, streams never do.
+	// Jitter is the upper bound of a uniformly distributed delay that is added to Latency. It can
+	// reorder frames, but never the data of a stream.
 	Jitter time.Duration
-	// LossRate and Duplicate are the parts (0 to 1) of the frames that are lost and that come twice. Streams lose nothing.
+	// LossRate and DuplicateRate are the fractions (0 to 1) of frames that are dropped and that are
+	// delivered twice. Streams never lose data.
 	LossRate, DuplicateRate float64
 }
 
-// TrafficStats is what was sent over a link, lost frames included.
+// TrafficStats counts what was sent over a link, including frames that were lost.
 type TrafficStats struct{ Frames, FrameBytes, Streams, StreamBytes int64 }
 
-// MemNetwork is a network in memory, for tests: in real time, or within a
-// testing/synctest bubble when it is made there. What is lost, late or doubled on
-// a link follows from the seed and the order of the calls on that link. Its goroutines
-// end when nothing is under way.
+// MemNetwork is a simulated in-memory network for tests. It runs in real time, or in virtual time
+// if it is created inside a testing/synctest bubble. Loss, delay and duplication on a link are
+// determined by the seed and the order of the calls on that link. Its goroutines exit when nothing
+// is in flight.
 type MemNetwork struct {
 	seed uint64
 
-	mu             sync.Mutex // guards all below and every endpoint's and link's fields
+	mu             sync.Mutex // guards the fields below and the fields of all endpoints and links
 	defaultLink    LinkConfig
 	links          map[linkKey]*memLink
 	endpoints      map[ident.BoxID]*memEndpoint
-	partitionGroup map[ident.BoxID]int // of the partition; nil = none
+	partitionGroup map[ident.BoxID]int // each box's side of the partition; nil if there is no partition
 	streams        []*memStream        // in the order in which they were opened
 	detectionDelay time.Duration
 	frameFilter    func(from, to ident.BoxID, frame []byte) bool
 	frameSeq       uint64
-	traceHash      uint64 // see Trace
+	traceHash      uint64 // see TraceHash
 }
 
 type linkKey struct{ from, to ident.BoxID }
 
+// memLink is the state of one direction between two boxes.
 type memLink struct {
-	id             uint64      // a hash of the direction
-	customConfig   *LinkConfig // nil = the usual
+	id             uint64      // hash of the direction
+	customConfig   *LinkConfig // nil means the network's default
 	isCut          bool
 	rng            *rand.Rand
-	framesInFlight int // under way
+	framesInFlight int
 	bytesInFlight  int
 	traffic        TrafficStats
 }
 
-// NewMemNetwork makes a mesh of perfect links and no boxes.
+// NewMemNetwork returns a network with perfect links and no boxes.
 func NewMemNetwork(seed uint64) *MemNetwork {
 	return &MemNetwork{
 		seed:      seed,
@@ -73,8 +78,8 @@ func NewMemNetwork(seed uint64) *MemNetwork {
 	}
 }
 
-// Join brings a box in and returns what it sees. A box that joins again begins anew,
-// as after a restart: what it had before is as after Leave.
+// Join adds a box to the network and returns its [Network]. Joining again simulates a restart: the
+// previous endpoint of the box is removed as by [MemNetwork.Leave].
 func (m *MemNetwork) Join(box ident.BoxID) Network {
 	m.Leave(box)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -89,8 +94,8 @@ func (m *MemNetwork) Join(box ident.BoxID) Network {
 	return e
 }
 
-// Leave takes a box out as if its plug were pulled: it hears and says nothing more,
-// its streams break, its handlers' contexts end. The bandwidth, links and cuts stay.
+// Leave removes a box as if it had lost power. The box stops sending and receiving, its streams
+// break, and the contexts of its handlers are canceled. Link settings and cuts remain in effect.
 func (m *MemNetwork) Leave(box ident.BoxID) {
 	m.mu.Lock()
 	e := m.endpoints[box]
@@ -115,7 +120,7 @@ func (m *MemNetwork) Leave(box ident.BoxID) {
 	}
 }
 
-// Close takes all boxes out.
+// Close removes all boxes from the network.
 func (m *MemNetwork) Close() {
 	m.SetFailureDetectionDelay(0)
 	for _, box := range m.Boxes() {
@@ -123,29 +128,30 @@ func (m *MemNetwork) Close() {
 	}
 }
 
-// Boxes lists the boxes that are in, sorted.
+// Boxes returns the boxes that are in the network, sorted by ID.
 func (m *MemNetwork) Boxes() []ident.BoxID {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.Sorted(maps.Keys(m.endpoints))
 }
 
-// SetDefaultLink sets how every link behaves that SetLink has not set.
+// SetDefaultLink sets the behavior of all links that have not been configured with
+// [MemNetwork.SetLink].
 func (m *MemNetwork) SetDefaultLink(l LinkConfig) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.defaultLink = l
 }
 
-// SetLink sets how one direction behaves.
+// SetLink sets the behavior of one direction between two boxes.
 func (m *MemNetwork) SetLink(from, to ident.BoxID, l LinkConfig) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.link(from, to).customConfig = &l
 }
 
-// SetUploadRate limits what a box that is in sends, to all others together, in bytes per second;
-// zero is no limit. Frames queue behind streams as in a home router.
+// SetUploadRate limits the total rate at which a joined box sends to all other boxes, in bytes per
+// second. Zero means no limit. Frames queue behind stream data, as they do in a home router.
 func (m *MemNetwork) SetUploadRate(box ident.BoxID, bytesPerSecond int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -154,34 +160,37 @@ func (m *MemNetwork) SetUploadRate(box ident.BoxID, bytesPerSecond int64) {
 	}
 }
 
-// SetFailureDetectionDelay sets after how long the ends of a stream learn that the link below was cut. Until
-// then they wait, and go on if it is mended in time. Zero, the default: at once.
+// SetFailureDetectionDelay sets how long the ends of a stream take to detect that the underlying
+// link was cut. Until then they block, and they continue if the link is restored in time. The
+// default is zero, which means that they detect it immediately.
 func (m *MemNetwork) SetFailureDetectionDelay(d time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.detectionDelay = d
 }
 
-// SetFrameFilter names a function that is asked for every frame whether it may pass (nil: all may). It must not call the mesh.
+// SetFrameFilter sets a function that decides for every frame whether it is delivered. If pass is
+// nil, all frames are delivered. The function must not call methods of the network.
 func (m *MemNetwork) SetFrameFilter(pass func(from, to ident.BoxID, frame []byte) bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.frameFilter = pass
 }
 
-// CutLink cuts one direction: frames on the way are lost, and streams between
-// the two boxes break, since no acknowledgement returns.
+// CutLink disconnects one direction between two boxes. Frames in flight in that direction are lost.
+// All streams between the two boxes break, because acknowledgements cannot get through.
 func (m *MemNetwork) CutLink(from, to ident.BoxID) {
 	m.changeConnectivity(func() { m.link(from, to).isCut = true })
 }
 
-// RestoreLink undoes Cut.
+// RestoreLink undoes [MemNetwork.CutLink].
 func (m *MemNetwork) RestoreLink(from, to ident.BoxID) {
 	m.changeConnectivity(func() { m.link(from, to).isCut = false })
 }
 
-// Partition lets boxes talk only within a group; those that are named in none form one
-// more. It replaces an earlier partition; cuts stay.
+// Partition splits the network so that boxes can communicate only within their group. The boxes
+// that are in none of the groups form one more group. The call replaces any earlier partition and
+// leaves cut links cut.
 func (m *MemNetwork) Partition(groups ...[]ident.BoxID) {
 	m.changeConnectivity(func() {
 		m.partitionGroup = make(map[ident.BoxID]int)
@@ -193,7 +202,7 @@ func (m *MemNetwork) Partition(groups ...[]ident.BoxID) {
 	})
 }
 
-// Heal ends the partition and mends every cut.
+// Heal removes the partition and restores all cut links.
 func (m *MemNetwork) Heal() {
 	m.changeConnectivity(func() {
 		m.partitionGroup = nil
@@ -203,22 +212,23 @@ func (m *MemNetwork) Heal() {
 	})
 }
 
-// Traffic returns what one direction has carried.
+// Traffic returns the traffic counters of one direction between two boxes.
 func (m *MemNetwork) Traffic(from, to ident.BoxID) TrafficStats {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.link(from, to).traffic
 }
 
-// TraceHash returns a hash of the order, arrival times and sizes of everything that was sent. Two runs
-// with the same trace had the same traffic.
+// TraceHash returns a hash of the order, arrival times and sizes of everything that was sent. Two
+// runs with the same hash had the same traffic.
 func (m *MemNetwork) TraceHash() uint64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.traceHash
 }
 
-// changeConnectivity alters what is cut and lets the streams feel it.
+// changeConnectivity calls alter to change the connectivity, and then stalls or resumes each stream
+// accordingly.
 func (m *MemNetwork) changeConnectivity(alter func()) {
 	m.mu.Lock()
 	alter()
@@ -240,7 +250,7 @@ func (m *MemNetwork) changeConnectivity(alter func()) {
 	}
 }
 
-// The functions below are called with m.mu held.
+// The functions below must be called with m.mu held.
 
 func (m *MemNetwork) link(from, to ident.BoxID) *memLink {
 	d := linkKey{from, to}
@@ -265,7 +275,7 @@ func (m *MemNetwork) linkConfig(l *memLink) LinkConfig {
 	return m.defaultLink
 }
 
-// scheduleArrival books n bytes on the sender's uplink and returns when they arrive.
+// scheduleArrival queues n bytes on the sender's uplink and returns the time at which they arrive.
 func (m *MemNetwork) scheduleArrival(e *memEndpoint, l *memLink, n int) time.Time {
 	sent := time.Now()
 	if e.uploadRate > 0 {
@@ -279,33 +289,35 @@ func (m *MemNetwork) scheduleArrival(e *memEndpoint, l *memLink, n int) time.Tim
 	jitter := time.Duration(l.rng.Float64() * float64(b.Jitter))
 	due := sent.Add(b.Latency + jitter)
 	for _, v := range []uint64{l.id, uint64(due.UnixNano()), uint64(n)} {
-		m.traceHash = (m.traceHash ^ v) * 0x100000001b3 // the FNV prime
+		m.traceHash = (m.traceHash ^ v) * 0x100000001b3 // the 64-bit FNV prime
 	}
 	return due
 }
 
 type streamHandler = func(context.Context, ident.BoxID, Stream)
 
-// memEndpoint is the Network of one box of a Mesh. mesh.mu guards its fields.
+// memEndpoint is the [Network] of one box in a [MemNetwork]. The mutex of the MemNetwork guards its
+// fields.
 type memEndpoint struct {
 	network *MemNetwork
 	id      ident.BoxID
-	ctx     context.Context // ends when the box leaves
+	ctx     context.Context // canceled when the box leaves
 	cancel  context.CancelFunc
 
 	hasLeft        bool
 	handlers       map[string]streamHandler
 	onFrame        func(ident.BoxID, []byte)
-	uploadRate     int64     // bytes per second
-	uplinkFreeAt   time.Time // when the uplink has sent what is booked
+	uploadRate     int64     // in bytes per second
+	uplinkFreeAt   time.Time // when the uplink will have sent all queued bytes
 	incomingFrames deliveryHeap
-	isDelivering   bool // whether deliver runs
+	isDelivering   bool // whether deliverFrames is running
 	wake           chan struct{}
 }
 
 var _ Network = (*memEndpoint)(nil)
 
-// Send implements Network. A frame over MaxFrameSize is a bug of the caller: it panics.
+// Send implements [Network]. It panics if the frame is larger than [MaxFrameSize], which is a bug
+// in the caller.
 func (e *memEndpoint) Send(to ident.BoxID, frame []byte) {
 	if len(frame) > MaxFrameSize {
 		panic(fmt.Sprintf("frame of %d bytes: limit %d", len(frame), MaxFrameSize))
@@ -330,7 +342,8 @@ func (e *memEndpoint) Send(to ident.BoxID, frame []byte) {
 	}
 }
 
-// scheduleFrame books a frame for arrival. mesh.mu is held.
+// scheduleFrame schedules the delivery of a frame from src to e. The caller must hold the network's
+// mutex.
 func (e *memEndpoint) scheduleFrame(src *memEndpoint, l *memLink, frame []byte) {
 	if l.framesInFlight >= maxLinkFrames || l.bytesInFlight+len(frame) > maxLinkBytes {
 		return
@@ -342,7 +355,7 @@ func (e *memEndpoint) scheduleFrame(src *memEndpoint, l *memLink, frame []byte) 
 	heap.Push(&e.incomingFrames, frameDelivery{due, e.network.frameSeq, src.id, l, bytes.Clone(frame)})
 	if !e.isDelivering {
 		e.isDelivering = true
-		go e.deliverFrames() // ends when nothing is coming
+		go e.deliverFrames() // exits when no frames are in flight
 		return
 	}
 	select {
@@ -351,7 +364,7 @@ func (e *memEndpoint) scheduleFrame(src *memEndpoint, l *memLink, frame []byte) 
 	}
 }
 
-// deliverFrames hands frames to the box as they fall due, until none is coming.
+// deliverFrames passes each frame to the box at its arrival time, until no frames are in flight.
 func (e *memEndpoint) deliverFrames() {
 	m := e.network
 	m.mu.Lock()
@@ -372,14 +385,14 @@ func (e *memEndpoint) deliverFrames() {
 			m.mu.Lock()
 		}
 	}
-	for _, d := range e.incomingFrames { // lost with the box
+	for _, d := range e.incomingFrames { // these frames are lost because the box has left
 		d.link.framesInFlight--
 		d.link.bytesInFlight -= len(d.frame)
 	}
 	e.incomingFrames, e.isDelivering = nil, false
 }
 
-// sleep waits until a frame may be due.
+// sleep waits for d, or until another frame is scheduled or the box leaves.
 func (e *memEndpoint) sleep(d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -390,22 +403,22 @@ func (e *memEndpoint) sleep(d time.Duration) {
 	}
 }
 
-// Receive implements Network. One goroutine calls fn for all senders.
+// Receive implements [Network]. A single goroutine calls fn for all senders.
 func (e *memEndpoint) Receive(fn func(from ident.BoxID, frame []byte)) {
 	e.network.mu.Lock()
 	defer e.network.mu.Unlock()
 	e.onFrame = fn
 }
 
-// Handle implements Network.
+// Handle implements [Network].
 func (e *memEndpoint) Handle(service string, fn func(context.Context, ident.BoxID, Stream)) {
 	e.network.mu.Lock()
 	defer e.network.mu.Unlock()
 	e.handlers[service] = fn
 }
 
-// Dial implements Network. It takes no time, as libp2p's streams over a standing
-// connection; the handler begins one latency later.
+// Dial implements [Network]. A successful call returns immediately, like opening a libp2p stream on
+// an existing connection. The handler starts after the link's latency.
 func (e *memEndpoint) Dial(ctx context.Context, to ident.BoxID, service string) (Stream, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -428,7 +441,7 @@ func (e *memEndpoint) Dial(ctx context.Context, to ident.BoxID, service string) 
 	l := m.link(e.id, to)
 	l.traffic.Streams++
 	due := m.scheduleArrival(e, l, 0)
-	go func() { // ends with fn, which ends with its stream or context
+	go func() { // exits with fn, which returns when its stream or context ends
 		dst.sleepUntil(due)
 		fn(dst.ctx, e.id, p.handlerEnd)
 		p.handlerEnd.Close()
@@ -436,7 +449,7 @@ func (e *memEndpoint) Dial(ctx context.Context, to ident.BoxID, service string) 
 	return p.dialerEnd, nil
 }
 
-// failDial is how a dial fails: as late as a cut is noticed.
+// failDial returns [ErrUnreachable] after the time that it takes to detect a cut link.
 func (e *memEndpoint) failDial(ctx context.Context, to ident.BoxID, detectionDelay time.Duration) error {
 	timer := time.NewTimer(detectionDelay)
 	defer timer.Stop()
@@ -448,7 +461,7 @@ func (e *memEndpoint) failDial(ctx context.Context, to ident.BoxID, detectionDel
 	return fmt.Errorf("dial %s: %w", to.Short(), ErrUnreachable)
 }
 
-// sleepUntil waits for a point in time or the end of the box.
+// sleepUntil waits until t or until the box leaves.
 func (e *memEndpoint) sleepUntil(t time.Time) {
 	timer := time.NewTimer(time.Until(t))
 	defer timer.Stop()
@@ -458,6 +471,7 @@ func (e *memEndpoint) sleepUntil(t time.Time) {
 	}
 }
 
+// frameDelivery is a frame that is in flight.
 type frameDelivery struct {
 	arrivesAt time.Time
 	seq       uint64
@@ -466,7 +480,7 @@ type frameDelivery struct {
 	frame     []byte
 }
 
-// deliveryHeap is a heap, the next one first.
+// deliveryHeap is a heap of frames in flight, ordered by arrival time.
 type deliveryHeap []frameDelivery
 
 func (d deliveryHeap) Len() int { return len(d) }

@@ -22,7 +22,7 @@ const (
 	carlBox = ident.BoxID("box-carl")
 )
 
-// frameRecorder collects the frames that a box receives.
+// frameRecorder records the frames that a box receives.
 type frameRecorder struct {
 	mu           sync.Mutex
 	frames       []string
@@ -47,13 +47,13 @@ func (in *frameRecorder) receivedFrames() []string {
 	return slices.Clone(in.frames)
 }
 
-// advanceTime lets virtual time pass, and all that falls due in it happen.
+// advanceTime advances virtual time by d and waits until all resulting events have been handled.
 func advanceTime(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 }
 
-// echoHandler answers every stream with what it reads.
+// echoHandler is a stream handler that sends back everything it reads.
 func echoHandler(_ context.Context, _ ident.BoxID, s Stream) {
 	io.Copy(s, s)
 	s.CloseWrite()
@@ -98,7 +98,8 @@ func TestMemNetwork_AppliesLatency(t *testing.T) {
 	})
 }
 
-// A slow link must not hold up frames of a fast one that were sent later.
+// TestMemNetwork_SlowLinkDoesNotDelayFastLink checks that a frame on a slow link does not delay a
+// later frame on a fast link.
 func TestMemNetwork_SlowLinkDoesNotDelayFastLink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := NewMemNetwork(1)
@@ -115,6 +116,8 @@ func TestMemNetwork_SlowLinkDoesNotDelayFastLink(t *testing.T) {
 	})
 }
 
+// sendOverLossyLink sends 300 frames over a link with jitter, loss and duplication, and returns the
+// frames that arrived.
 func sendOverLossyLink(t *testing.T, seed uint64) (got []string) {
 	synctest.Test(t, func(t *testing.T) {
 		m := NewMemNetwork(seed)
@@ -382,7 +385,8 @@ func TestMemNetwork_ReleasesClosedStreams(t *testing.T) {
 	})
 }
 
-// The mesh also works in real time, for tests with real files.
+// TestMemNetwork_WorksInRealTime checks that the network also works in real time, which tests with
+// real files need.
 func TestMemNetwork_WorksInRealTime(t *testing.T) {
 	m := NewMemNetwork(1)
 	m.SetDefaultLink(LinkConfig{Latency: time.Millisecond})
@@ -401,7 +405,8 @@ func TestMemNetwork_Conformance(t *testing.T) {
 	})
 }
 
-// testNetworkConformance is what every Network of two boxes that reach each other must do.
+// testNetworkConformance is the conformance suite for [Network] implementations. The two boxes must
+// be able to reach each other.
 func testNetworkConformance(t *testing.T, a Network, aID ident.BoxID, b Network, bID ident.BoxID) {
 	t.Helper()
 	frames := make(chan []byte, 100)
@@ -433,7 +438,7 @@ func testNetworkConformance(t *testing.T, a Network, aID ident.BoxID, b Network,
 	testStreamErrors(t, a, bID)
 }
 
-// sendUntilReceived sends until the frame has come, as it may be lost.
+// sendUntilReceived resends a frame until it arrives, because frames may be lost.
 func sendUntilReceived(t *testing.T, n Network, to ident.BoxID, frame []byte, frames <-chan []byte) []byte {
 	t.Helper()
 	for range 600 {
@@ -458,7 +463,7 @@ func testEcho(t *testing.T, a Network, bID ident.BoxID) {
 	s := mustDial(t, a, bID, "echo")
 	defer s.Close()
 	s.SetDeadline(time.Now().Add(2 * time.Minute))
-	want := bytes.Repeat([]byte("redhen "), 300_000) // more than a window
+	want := bytes.Repeat([]byte("redhen "), 300_000) // larger than a stream's window
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		if _, err := s.Write(want); err != nil {

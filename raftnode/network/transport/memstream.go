@@ -8,22 +8,24 @@ import (
 	"time"
 )
 
-// memStreamWindow is how many bytes one direction of a stream holds unread; a Write waits for room.
+// memStreamWindow is the number of unread bytes that one direction of a stream can hold. A write
+// blocks while the buffer is full.
 const memStreamWindow = 1 << 20
 
-// maxSegmentSize is how much is sent at once, so that streams and frames share an uplink.
+// maxSegmentSize is the maximum number of bytes sent at once, so that streams and frames can share
+// an uplink.
 const maxSegmentSize = 16 << 10
 
-// memStream is one stream of a Mesh with its two ends.
+// memStream is one stream of a [MemNetwork] with both of its ends.
 type memStream struct {
 	network               *MemNetwork
-	dialerEnd, handlerEnd *memStreamEnd // the dialler's, the handler's
+	dialerEnd, handlerEnd *memStreamEnd
 
-	mu         sync.Mutex // guards stalled
+	mu         sync.Mutex // guards resetTimer
 	resetTimer *time.Timer
 }
 
-// memStreamEnd is one end of a stream.
+// memStreamEnd is one end of an in-memory stream.
 type memStreamEnd struct {
 	stream   *memStream
 	endpoint *memEndpoint
@@ -40,12 +42,12 @@ func newMemStream(from, to *memEndpoint) *memStream {
 	return p
 }
 
-// hasEndpoint reports whether box is at one end of the stream.
+// hasEndpoint reports whether box is at either end of the stream.
 func (p *memStream) hasEndpoint(box *memEndpoint) bool {
 	return p.dialerEnd.endpoint == box || p.handlerEnd.endpoint == box
 }
 
-// stall freezes the stream, and breaks it unless it is resumed in time.
+// stall freezes the stream, and resets it unless it is resumed within detectionDelay.
 func (p *memStream) stall(detectionDelay time.Duration) {
 	if detectionDelay <= 0 {
 		p.reset()
@@ -60,7 +62,7 @@ func (p *memStream) stall(detectionDelay time.Duration) {
 	}
 }
 
-// resume undoes stall; too late, it changes nothing.
+// resume undoes stall. It has no effect if the stream has already been reset.
 func (p *memStream) resume() {
 	p.mu.Lock()
 	if p.resetTimer != nil {
@@ -72,7 +74,8 @@ func (p *memStream) resume() {
 	p.dialerEnd.out.setFrozen(false)
 }
 
-// crashEndpoint is the sudden end of one box: its own end breaks at once, the other after notice.
+// crashEndpoint simulates the sudden loss of one box. That box's end of the stream breaks
+// immediately, and the other end breaks after detectionDelay.
 func (p *memStream) crashEndpoint(box *memEndpoint, detectionDelay time.Duration) {
 	for _, end := range []*memStreamEnd{p.dialerEnd, p.handlerEnd} {
 		if end.endpoint == box {
@@ -95,19 +98,19 @@ func (p *memStream) unregister() {
 	p.network.streams = slices.DeleteFunc(p.network.streams, func(o *memStream) bool { return o == p })
 }
 
-// Read implements Stream.
+// Read implements [Stream].
 func (e *memStreamEnd) Read(b []byte) (int, error) { return e.in.read(b) }
 
-// Write implements Stream.
+// Write implements [Stream].
 func (e *memStreamEnd) Write(b []byte) (int, error) { return e.out.write(b) }
 
-// CloseWrite implements Stream.
+// CloseWrite implements [Stream].
 func (e *memStreamEnd) CloseWrite() error {
 	e.out.closeWrite()
 	return nil
 }
 
-// Close implements Stream.
+// Close implements [Stream].
 func (e *memStreamEnd) Close() error {
 	e.out.closeWrite()
 	e.in.closeRead()
@@ -117,25 +120,25 @@ func (e *memStreamEnd) Close() error {
 	return nil
 }
 
-// Reset implements Stream.
+// Reset implements [Stream].
 func (e *memStreamEnd) Reset() error {
 	e.stream.reset()
 	return nil
 }
 
-// SetDeadline implements Stream.
+// SetDeadline implements [Stream].
 func (e *memStreamEnd) SetDeadline(t time.Time) error {
 	e.SetReadDeadline(t)
 	return e.SetWriteDeadline(t)
 }
 
-// SetReadDeadline implements Stream.
+// SetReadDeadline implements [Stream].
 func (e *memStreamEnd) SetReadDeadline(t time.Time) error {
 	e.in.update(func(p *memPipe) { p.readDeadline = t })
 	return nil
 }
 
-// SetWriteDeadline implements Stream.
+// SetWriteDeadline implements [Stream].
 func (e *memStreamEnd) SetWriteDeadline(t time.Time) error {
 	e.out.update(func(p *memPipe) { p.writeDeadline = t })
 	return nil
@@ -146,17 +149,17 @@ type streamSegment struct {
 	data      []byte
 }
 
-// memPipe is one direction of a stream.
+// memPipe is one direction of an in-memory stream.
 type memPipe struct {
 	from, to *memEndpoint
 
-	mu                          sync.Mutex // guards all below; taken before mesh.mu, never after
+	mu                          sync.Mutex // guards the fields below; acquire before the network's mutex, never after
 	changed                     chan struct{}
 	segments                    []streamSegment
 	unreadBytes                 int
-	lastArrival                 time.Time // when the last byte, and with it the end, arrives
-	writeClosed                 bool      // by the writer
-	readClosed                  bool      // the reader does not want more
+	lastArrival                 time.Time // when the last byte, and with it EOF, arrives
+	writeClosed                 bool
+	readClosed                  bool // the reader has closed its end
 	frozen                      bool
 	readErr, writeErr           error
 	readDeadline, writeDeadline time.Time
@@ -166,7 +169,7 @@ func newMemPipe(from, to *memEndpoint) *memPipe {
 	return &memPipe{from: from, to: to, changed: make(chan struct{})}
 }
 
-// update changes the pipe under its lock and wakes who waits for it.
+// update calls fn with the pipe locked and then wakes all waiters.
 func (p *memPipe) update(fn func(*memPipe)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -203,7 +206,8 @@ func (p *memPipe) isReadClosed() bool {
 	return p.readClosed
 }
 
-// fail makes reads and writes return errors from now on; nil leaves a side as it is.
+// fail makes future reads and writes return the given errors. A nil error leaves that side
+// unchanged.
 func (p *memPipe) fail(read, write error) {
 	p.update(func(p *memPipe) {
 		if p.readErr == nil {
@@ -215,7 +219,8 @@ func (p *memPipe) fail(read, write error) {
 	})
 }
 
-// scheduleBytes returns when n further bytes arrive. p.mu is held.
+// scheduleBytes queues n more bytes on the link and returns their arrival time. The caller must
+// hold p.mu.
 func (p *memPipe) scheduleBytes(n int) time.Time {
 	m := p.from.network
 	m.mu.Lock()
@@ -255,7 +260,7 @@ func (p *memPipe) read(b []byte) (int, error) {
 	}
 }
 
-// consumeSegment moves bytes of the first segment to b. p.mu is held.
+// consumeSegment moves bytes from the first segment to b. The caller must hold p.mu.
 func (p *memPipe) consumeSegment(b []byte) int {
 	n := copy(b, p.segments[0].data)
 	p.segments[0].data = p.segments[0].data[n:]
@@ -297,7 +302,8 @@ func (p *memPipe) write(b []byte) (int, error) {
 	}
 }
 
-// waitForChange lets go of p.mu until the pipe changes or t has come; zero is no time.
+// waitForChange releases p.mu until the pipe changes or the time t is reached. A zero t means no
+// deadline.
 func (p *memPipe) waitForChange(t time.Time) {
 	changed := p.changed
 	p.mu.Unlock()
@@ -316,7 +322,7 @@ func (p *memPipe) waitForChange(t time.Time) {
 
 func isDeadlineExceeded(t time.Time) bool { return !t.IsZero() && !t.After(time.Now()) }
 
-// earlierDeadline returns the earlier of two times, of which a may be none.
+// earlierDeadline returns the earlier of two times. If a is zero, it returns b.
 func earlierDeadline(a, b time.Time) time.Time {
 	if a.IsZero() || b.Before(a) {
 		return b

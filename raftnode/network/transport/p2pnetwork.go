@@ -18,61 +18,65 @@ import (
 	"redhen/provision/wire"
 )
 
-// frameService carries frames, one stream for each direction of a pair of boxes.
+// frameService carries frames. Each pair of boxes uses one stream for each direction.
 const frameService = "redhen/frames/1"
 
-// What bounds the frames that wait for one box.
+// Limits on the frames that are queued for one box.
 const (
 	maxQueuedFrames   = 512
 	maxQueuedBytes    = 4 << 20
-	maxQueuedFrameAge = 10 * time.Second // after which a frame is of no use to anybody
+	maxQueuedFrameAge = 10 * time.Second // older frames are useless and are dropped
 )
 
 const (
-	streamOpenTimeout     = 5 * time.Second        // of opening a frame stream
-	frameWriteTimeout     = 10 * time.Second       // of writing one frame
-	streamReopenDelay     = 100 * time.Millisecond // at the soonest
-	unreachableRetryDelay = time.Second            // at a box without a link, if nothing is said to have changed
+	streamOpenTimeout     = 5 * time.Second        // for opening a frame or probe stream
+	frameWriteTimeout     = 10 * time.Second       // for writing one frame
+	streamReopenDelay     = 100 * time.Millisecond // minimum delay before a stream is reopened
+	unreachableRetryDelay = time.Second            // retry delay for an unreachable box, unless connections change sooner
 )
 
-// Host is what Peers needs of the box's libp2p host; *p2p.Host is one.
+// Host is the part of the box's libp2p host that [P2PNetwork] uses. [p2p.Host] implements it.
 type Host interface {
-	// Open opens a stream over a standing connection; p2p.ErrNoLink when there is none.
+	// Open opens a stream on an existing connection. It returns [p2p.ErrNoLink] if there is no
+	// connection.
 	Open(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error)
 	Handle(protocol string, who p2p.Access, fn func(ctx context.Context, from ident.BoxID, s p2p.Stream))
-	// Changed is closed when links have changed.
+	// Changed returns a channel that is closed when the connections change.
 	Changed() <-chan struct{}
-	// RecordActivity is told of every frame, which shows that the connection of its stream lives.
+	// RecordActivity is called for every received frame, which proves that the stream's connection
+	// is alive.
 	RecordActivity(p2p.Stream)
 }
 
 var _ Host = (*p2p.Host)(nil)
 
-// Config says what Peers works with.
+// Config configures a [P2PNetwork].
 type Config struct {
 	Host Host
-	// Logger is told of frames that cannot be sent by a mistake of ours; slog.Default when nil.
+	// Logger receives errors about frames that cannot be sent because of a bug on this box. Nil
+	// means slog.Default.
 	Logger *slog.Logger
 }
 
-// P2PNetwork is the Network of a box over libp2p. Frames to a box travel on one stream that is opened anew
-// whenever it breaks; of those that wait too long or are too many, the oldest are lost. All
-// other streams are bulk: they are paced so that they fill the line and frames keep their time.
+// P2PNetwork implements [Network] over libp2p. Frames to a box are sent on one stream, which is
+// reopened whenever it breaks. If frames wait too long or too many are queued, the oldest are
+// dropped. All other streams carry bulk data, which is paced so that it fills the uplink without
+// delaying frames.
 type P2PNetwork struct {
 	cfg    Config
 	uplink sharedUplink
 
-	mu             sync.Mutex // guards all below
+	mu             sync.Mutex // guards the fields below
 	sendQueues     map[ident.BoxID]*frameQueue
 	pacers         map[ident.BoxID]*pacer
 	inboundStreams map[ident.BoxID]*inboundFrameStream
 	onFrame        func(ident.BoxID, []byte)
-	spawn          func(task func(context.Context)) // nil unless Run runs
+	spawn          func(task func(context.Context)) // nil unless Run is running
 }
 
 var _ Network = (*P2PNetwork)(nil)
 
-// New returns a network that sends and receives frames while Run runs.
+// New returns a network that sends and receives frames while [P2PNetwork.Run] is running.
 func New(cfg Config) (*P2PNetwork, error) {
 	if cfg.Host == nil {
 		return nil, errors.New("transport: no host")
@@ -93,11 +97,11 @@ func New(cfg Config) (*P2PNetwork, error) {
 
 func protocolForService(service string) string { return "/" + service }
 
-// Run carries frames and paces bulk until ctx ends, and returns nil then.
+// Run sends frames and paces bulk data until ctx is canceled, and then returns nil.
 func (p *P2PNetwork) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	p.mu.Lock()
-	p.spawn = func(task func(context.Context)) { wg.Go(func() { task(ctx) }) } // ends with ctx
+	p.spawn = func(task func(context.Context)) { wg.Go(func() { task(ctx) }) } // each task exits when ctx is canceled
 	for _, l := range p.sendQueues {
 		p.spawn(func(ctx context.Context) { p.runFrameSender(ctx, l) })
 	}
@@ -113,7 +117,7 @@ func (p *P2PNetwork) Run(ctx context.Context) error {
 	return nil
 }
 
-// Send implements Network. A frame over MaxFrameSize is logged and lost.
+// Send implements [Network]. A frame larger than [MaxFrameSize] is logged and dropped.
 func (p *P2PNetwork) Send(to ident.BoxID, frame []byte) {
 	if len(frame) > MaxFrameSize {
 		p.cfg.Logger.Error("frame too large", "box", to.Short(), "bytes", len(frame))
@@ -122,8 +126,9 @@ func (p *P2PNetwork) Send(to ident.BoxID, frame []byte) {
 	p.sendQueueFor(to).enqueue(slices.Clone(frame))
 }
 
-// sendQueueFor returns the queue to a box. There is one for every box that was ever sent to:
-// never more than the circle has had members since the start.
+// sendQueueFor returns the frame queue for a box, and creates it if necessary. Queues are never
+// removed, but their number cannot exceed the number of members that the circle has had since the
+// process started.
 func (p *P2PNetwork) sendQueueFor(to ident.BoxID) *frameQueue {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -138,14 +143,14 @@ func (p *P2PNetwork) sendQueueFor(to ident.BoxID) *frameQueue {
 	return l
 }
 
-// Receive implements Network.
+// Receive implements [Network].
 func (p *P2PNetwork) Receive(fn func(from ident.BoxID, frame []byte)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.onFrame = fn
 }
 
-// Dial implements Network.
+// Dial implements [Network].
 func (p *P2PNetwork) Dial(ctx context.Context, to ident.BoxID, service string) (Stream, error) {
 	s, err := p.cfg.Host.Open(ctx, to, protocolForService(service))
 	if err != nil {
@@ -154,7 +159,8 @@ func (p *P2PNetwork) Dial(ctx context.Context, to ident.BoxID, service string) (
 	return newPacedStream(s, p.pacerFor(to), &p.uplink, IsKeeperTraffic(ctx)), nil
 }
 
-// translateDialError says in this package's words why a stream could not be opened.
+// translateDialError converts an error from opening a libp2p stream to one of this package's
+// errors.
 func translateDialError(err error) error {
 	var unknown multistream.ErrNotSupported[protocol.ID]
 	switch {
@@ -166,7 +172,7 @@ func translateDialError(err error) error {
 	return fmt.Errorf("%w: %w", ErrUnreachable, err)
 }
 
-// Handle implements Network, for members of the circle only.
+// Handle implements [Network]. Only members of the circle may use the service.
 func (p *P2PNetwork) Handle(service string, fn func(context.Context, ident.BoxID, Stream)) {
 	p.cfg.Host.Handle(protocolForService(service), p2p.AllowMembers, func(ctx context.Context, from ident.BoxID, s p2p.Stream) {
 		stream := newPacedStream(s, p.pacerFor(from), &p.uplink, false)
@@ -189,13 +195,15 @@ func (p *P2PNetwork) pacerFor(box ident.BoxID) *pacer {
 	return c
 }
 
-// startPacer has a pacer hold bulk back while Run runs. p.mu is held.
+// startPacer starts the probe loop of a pacer, which then paces bulk data until Run returns. The
+// caller must hold p.mu.
 func (p *P2PNetwork) startPacer(to ident.BoxID, c *pacer) {
 	c.resetMeasurements(probingIdle)
 	p.spawn(func(ctx context.Context) { p.runProbeLoop(ctx, to, c) })
 }
 
-// runFrameSender keeps a frame stream to one box while there are frames for it.
+// runFrameSender keeps a frame stream to one box open and sends the queued frames on it, until ctx
+// is canceled.
 func (p *P2PNetwork) runFrameSender(ctx context.Context, l *frameQueue) {
 	for l.waitForFrame(ctx) {
 		changed := p.cfg.Host.Changed()
@@ -213,7 +221,7 @@ func (p *P2PNetwork) runFrameSender(ctx context.Context, l *frameQueue) {
 	}
 }
 
-// sleepOrWake waits for a while, a change, or the end of ctx.
+// sleepOrWake waits until d has elapsed, changed is closed or ctx is canceled.
 func sleepOrWake(ctx context.Context, d time.Duration, changed <-chan struct{}) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -224,14 +232,14 @@ func sleepOrWake(ctx context.Context, d time.Duration, changed <-chan struct{}) 
 	}
 }
 
-// inboundFrameStream is where the frames of one other box come in.
+// inboundFrameStream is the receiving state for the frames of one other box.
 type inboundFrameStream struct {
-	readMu       sync.Mutex // held by the one stream that is read
-	newestStream p2p.Stream // guarded by Peers.mu
+	readMu       sync.Mutex // held by the one stream that is being read
+	newestStream p2p.Stream // guarded by P2PNetwork.mu
 }
 
-// receiveFrames reads the frames of another box. Its newest stream counts: the one
-// before is of a connection that it has given up.
+// receiveFrames reads the frames of another box. Only the box's newest stream is read, because an
+// older stream belongs to a connection that the box has abandoned.
 func (p *P2PNetwork) receiveFrames(ctx context.Context, from ident.BoxID, s p2p.Stream) {
 	defer s.Reset()
 	defer context.AfterFunc(ctx, func() { s.Reset() })()
@@ -268,12 +276,12 @@ func (p *P2PNetwork) receiveFrames(ctx context.Context, from ident.BoxID, s p2p.
 	}
 }
 
-// frameQueue is the queue of frames to one box.
+// frameQueue is the queue of frames waiting to be sent to one box.
 type frameQueue struct {
 	to    ident.BoxID
-	ready chan struct{} // holds a token when frames were put
+	ready chan struct{} // holds a token when frames were added
 
-	mu          sync.Mutex // guards all below
+	mu          sync.Mutex // guards the fields below
 	frames      []queuedFrame
 	queuedBytes int
 }
@@ -283,7 +291,7 @@ type queuedFrame struct {
 	enqueuedAt time.Time
 }
 
-// enqueue appends a frame and drops the oldest ones over the limits.
+// enqueue appends a frame, and drops the oldest frames if the queue exceeds its limits.
 func (l *frameQueue) enqueue(frame []byte) {
 	l.mu.Lock()
 	l.frames = append(l.frames, queuedFrame{frame, time.Now()})
@@ -298,7 +306,7 @@ func (l *frameQueue) enqueue(frame []byte) {
 	}
 }
 
-// removeOldest removes the oldest frame. l.mu is held.
+// removeOldest removes and returns the oldest frame. The caller must hold l.mu.
 func (l *frameQueue) removeOldest() []byte {
 	frame := l.frames[0].frame
 	l.frames[0] = queuedFrame{}
@@ -307,7 +315,7 @@ func (l *frameQueue) removeOldest() []byte {
 	return frame
 }
 
-// dequeue removes the oldest frame that is still of use.
+// dequeue removes and returns the oldest frame that has not expired. It drops expired frames.
 func (l *frameQueue) dequeue() (frame []byte, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -320,7 +328,7 @@ func (l *frameQueue) dequeue() (frame []byte, ok bool) {
 	return nil, false
 }
 
-// waitForFrame waits until a frame waits; false when ctx has ended.
+// waitForFrame waits until the queue is not empty. It returns false if ctx is canceled.
 func (l *frameQueue) waitForFrame(ctx context.Context) bool {
 	for ctx.Err() == nil {
 		l.mu.Lock()
@@ -337,8 +345,8 @@ func (l *frameQueue) waitForFrame(ctx context.Context) bool {
 	return false
 }
 
-// writeFrames writes frames as they come until the stream breaks or ctx ends. Frames that
-// wait together leave together.
+// writeFrames writes frames to s as they are queued, until the stream breaks or ctx is canceled.
+// Frames that are queued together are flushed together.
 func (l *frameQueue) writeFrames(ctx context.Context, s p2p.Stream) error {
 	defer context.AfterFunc(ctx, func() { s.Reset() })()
 	w := bufio.NewWriterSize(s, 16<<10)

@@ -18,11 +18,11 @@ import (
 	"redhen/provision/p2p"
 )
 
-// memHost is a Host over a Mesh.
+// memHost implements [Host] on top of a [MemNetwork].
 type memHost struct {
 	net Network
 	mu  sync.Mutex
-	// frameStreamsOpened counts the frame streams; changed is Host's.
+	// frameStreamsOpened counts the frame streams that were opened.
 	frameStreamsOpened int
 	changed            chan struct{}
 }
@@ -57,7 +57,7 @@ func (h *memHost) Changed() <-chan struct{} {
 	return h.changed
 }
 
-// signalChange says that links have changed.
+// signalChange signals that the connections have changed.
 func (h *memHost) signalChange() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -65,7 +65,7 @@ func (h *memHost) signalChange() {
 	h.changed = make(chan struct{})
 }
 
-// startP2PNetwork runs Peers over any Host until stop is called.
+// startP2PNetwork runs a [P2PNetwork] on the given host until stop is called.
 func startP2PNetwork(t *testing.T, h Host) (p *P2PNetwork, stop func()) {
 	t.Helper()
 	p, err := New(Config{Host: h, Logger: slog.New(slog.DiscardHandler)})
@@ -111,7 +111,8 @@ func TestP2PNetwork_Conformance(t *testing.T) {
 	})
 }
 
-// Frames share one stream, in order, and it is opened anew after a cut.
+// TestP2PNetwork_ReopensFrameStreamAfterCut checks that frames share one stream and arrive in
+// order, and that the stream is reopened after the link was cut.
 func TestP2PNetwork_ReopensFrameStreamAfterCut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := NewMemNetwork(1)
@@ -133,10 +134,10 @@ func TestP2PNetwork_ReopensFrameStreamAfterCut(t *testing.T) {
 		}
 		send(100, true)
 		m.CutLink(annaBox, bertBox)
-		send(1, false)                     // breaks the stream
-		send(1, false)                     // waits
-		advanceTime(2 * maxQueuedFrameAge) // too old to be of use
-		send(3, true)                      // not yet too old
+		send(1, false)                     // this frame breaks the stream
+		send(1, false)                     // this frame is queued
+		advanceTime(2 * maxQueuedFrameAge) // the queued frame expires
+		send(3, true)                      // these frames do not expire
 		m.Heal()
 		ha.signalChange()
 		send(10, true)
@@ -152,7 +153,8 @@ func TestP2PNetwork_ReopensFrameStreamAfterCut(t *testing.T) {
 	})
 }
 
-// A box that is off must not cost memory; what is kept is the newest.
+// TestFrameQueue_DropsOldestFrames checks that the queue for an offline box uses bounded memory and
+// keeps the newest frames.
 func TestFrameQueue_DropsOldestFrames(t *testing.T) {
 	l := &frameQueue{ready: make(chan struct{}, 1)}
 	for i := range maxQueuedFrames + 5 {
@@ -193,7 +195,8 @@ func TestP2PNetwork_DropsOversizedFrame(t *testing.T) {
 	})
 }
 
-// Frames that are sent before Run wait for it.
+// TestP2PNetwork_QueuesFramesBeforeRun checks that frames sent before Run are delivered once Run
+// starts.
 func TestP2PNetwork_QueuesFramesBeforeRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := NewMemNetwork(1)
@@ -220,7 +223,8 @@ func TestP2PNetwork_QueuesFramesBeforeRun(t *testing.T) {
 	})
 }
 
-// The newest frame stream of a box is the one that counts, and there is no second.
+// TestP2PNetwork_NewFrameStreamReplacesOld checks that a new frame stream from a box replaces the
+// previous stream, so that only one is read.
 func TestP2PNetwork_NewFrameStreamReplacesOld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := NewMemNetwork(1)
@@ -246,7 +250,7 @@ func TestP2PNetwork_NewFrameStreamReplacesOld(t *testing.T) {
 	})
 }
 
-// newLoopbackHost is a libp2p host on loopback that runs until the test ends.
+// newLoopbackHost returns a libp2p host that listens on the loopback interface.
 func newLoopbackHost(t *testing.T) *p2p.Host {
 	t.Helper()
 	key, err := ident.NewKey(nil)
@@ -272,7 +276,7 @@ func runHost(t *testing.T, h *p2p.Host) {
 	})
 }
 
-// connectHosts makes members of the hosts and waits until they are linked.
+// connectHosts makes the two hosts members of one circle and waits until they are connected.
 func connectHosts(t *testing.T, a, b *p2p.Host) {
 	t.Helper()
 	for _, h := range []*p2p.Host{a, b} {

@@ -10,21 +10,22 @@ import (
 	"redhen/provision/p2p"
 )
 
-// Questions and small answers are never held back.
+// Requests and small responses are never delayed.
 const (
-	unpacedInitialBytes = 64 << 10 // at the start of each stream,
-	bulkWriteThreshold  = 32 << 10 // unless so many are written at once
+	unpacedInitialBytes = 64 << 10 // bytes at the start of each stream that are not paced
+	bulkWriteThreshold  = 32 << 10 // a write of at least this size is always paced
 )
 
-// pacedStream is a Stream whose writes give way: to frames and the household (pacer), to
-// streams of a higher rank, and to the keeper's limit (share).
+// pacedStream is a [Stream] whose writes yield to frames and the household's traffic (through a
+// pacer) and to streams of higher priority. Its writes also obey the keeper's bandwidth limit
+// (through a rateLimiter).
 type pacedStream struct {
 	p2p.Stream
 	pacer           *pacer
 	uplink          *sharedUplink
-	isKeeperTraffic bool // it carries what is the keeper's own
+	isKeeperTraffic bool // the stream carries the keeper's own data
 
-	mu            sync.Mutex // guards all below
+	mu            sync.Mutex // guards the fields below
 	priority      Priority
 	bytesWritten  int64
 	writeDeadline time.Time
@@ -38,20 +39,21 @@ func newPacedStream(s p2p.Stream, p *pacer, u *sharedUplink, isKeeperTraffic boo
 	return &pacedStream{Stream: s, pacer: p, uplink: u, isKeeperTraffic: isKeeperTraffic, priority: PriorityNormal, done: make(chan struct{})}
 }
 
-// Read implements Stream.
+// Read implements [Stream].
 func (s *pacedStream) Read(b []byte) (int, error) {
 	n, err := s.Stream.Read(b)
 	return n, normalizeTimeout(err)
 }
 
-// Write implements Stream. A deadline set while it is held back counts from the next piece on.
+// Write implements [Stream]. A deadline that is set while a write is being delayed takes effect
+// from the next segment on.
 func (s *pacedStream) Write(b []byte) (written int, err error) {
 	s.mu.Lock()
 	s.bytesWritten += int64(len(b))
 	unpaced, priority := len(b) < bulkWriteThreshold && s.bytesWritten <= unpacedInitialBytes, s.priority
 	s.mu.Unlock()
 	if unpaced {
-		s.uplink.limiter.reserve(time.Now(), len(b), s.isKeeperTraffic) // the keeper's limit holds for these, too: those after them wait
+		s.uplink.limiter.reserve(time.Now(), len(b), s.isKeeperTraffic) // counts against the keeper's limit and delays later writes
 		written, err = s.Stream.Write(b)
 		return written, normalizeTimeout(err)
 	}
@@ -69,7 +71,7 @@ func (s *pacedStream) Write(b []byte) (written int, err error) {
 	return written, normalizeTimeout(err)
 }
 
-// waitToSend waits until n bytes may go.
+// waitToSend waits until n bytes may be sent.
 func (s *pacedStream) waitToSend(n int, priority Priority) error {
 	for began := time.Now(); time.Since(began) < s.yieldDuration(priority, began); {
 		if err := s.sleep(priorityHoldTime, nil); err != nil {
@@ -89,9 +91,12 @@ func (s *pacedStream) waitToSend(n int, priority Priority) error {
 	return s.sleep(s.uplink.recordSend(time.Now(), queueDelay), nil)
 }
 
-// yieldDuration returns for how long a piece that waits since began gives way to streams of a higher rank. Within a
-// limit, the keeper's own gives way to nobody. Bulk to another box may be held up elsewhere than on our uplink: so
-// a piece goes to find that out, ever more seldom while the line stays full.
+// yieldDuration returns how long a segment that has been waiting since began yields to streams of
+// higher priority. Under a bandwidth limit, the keeper's own data never yields.
+//
+// Higher-priority data for another box may be held up somewhere other than this box's uplink. A
+// segment is therefore sent occasionally to find out, less and less often while the uplink stays
+// saturated.
 func (s *pacedStream) yieldDuration(priority Priority, began time.Time) time.Duration {
 	switch limited := s.uplink.limiter.isLimited(); {
 	case !s.uplink.writers.isHigherPriorityActive(priority), limited && s.isKeeperTraffic:
@@ -103,7 +108,8 @@ func (s *pacedStream) yieldDuration(priority Priority, began time.Time) time.Dur
 	return min(saturatedFor-time.Since(began), priority.maxYieldTime())
 }
 
-// sleep waits for a while, or until sooner is closed.
+// sleep waits for d or until wake is closed. It returns an error if the write deadline passes or
+// the stream is closed first.
 func (s *pacedStream) sleep(d time.Duration, wake <-chan struct{}) (err error) {
 	if d <= 0 {
 		return nil
@@ -126,12 +132,12 @@ func (s *pacedStream) sleep(d time.Duration, wake <-chan struct{}) (err error) {
 	}
 }
 
-// SetDeadline implements Stream.
+// SetDeadline implements [Stream].
 func (s *pacedStream) SetDeadline(t time.Time) error {
 	return errors.Join(s.SetReadDeadline(t), s.SetWriteDeadline(t))
 }
 
-// SetWriteDeadline implements Stream.
+// SetWriteDeadline implements [Stream].
 func (s *pacedStream) SetWriteDeadline(t time.Time) error {
 	s.mu.Lock()
 	s.writeDeadline = t
@@ -139,13 +145,13 @@ func (s *pacedStream) SetWriteDeadline(t time.Time) error {
 	return s.Stream.SetWriteDeadline(t)
 }
 
-// Close implements Stream.
+// Close implements [Stream].
 func (s *pacedStream) Close() error {
 	s.markClosed()
 	return s.Stream.Close()
 }
 
-// Reset implements Stream.
+// Reset implements [Stream].
 func (s *pacedStream) Reset() error {
 	s.markClosed()
 	return s.Stream.Reset()
@@ -160,7 +166,7 @@ func (s *pacedStream) markClosed() {
 	}
 }
 
-// normalizeTimeout makes the many kinds of timeouts one.
+// normalizeTimeout converts every kind of timeout error to os.ErrDeadlineExceeded.
 func normalizeTimeout(err error) error {
 	if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
 		return os.ErrDeadlineExceeded

@@ -6,40 +6,45 @@ import (
 	"time"
 )
 
-// How bulk fills a line and keeps its queue short. A router queues what it cannot send at once, and
-// frames wait there with it, as does all else of the household. So only a window of bulk is under way to a
-// box. Markers travel between the bytes; the answer to one says that all before it has passed, and how long it
-// waited on its way there. The window becomes what would have had it wait for targetQueueDelay (Wei, Jin, Low, Hegde: FAST
-// TCP, 2006). The way back does not count, for the other house may be filling its own line (as in LEDBAT, RFC 6817).
+// These constants tune the delay-based congestion control for bulk data, which aims to fill the
+// uplink while keeping its queue short.
+//
+// A router queues what it cannot send immediately. Frames and all other traffic of the household
+// wait in the same queue. The pacer therefore limits the bulk data in flight to each box to a
+// window. Probes are sent between the data. The reply to a probe shows that all data before it has
+// left the queue, and how long the probe was queued on the forward path. The window is then set to
+// the size that would have produced a delay of targetQueueDelay (Wei, Jin, Low, Hegde: FAST TCP,
+// 2006). Delay on the return path is ignored, because the other house may be saturating its own
+// uplink (as in LEDBAT, RFC 6817).
 const (
 	targetQueueDelay    = 25 * time.Millisecond
 	saturatedQueueDelay = targetQueueDelay * 4 / 5
-	idleQueueDelay      = targetQueueDelay / 3 // a shorter wait is no sign of a full line,
-	slowStartGrowth     = 1.5                  // and the window grows by so much in a round trip, at least
+	idleQueueDelay      = targetQueueDelay / 3 // a shorter delay does not indicate a saturated link
+	slowStartGrowth     = 1.5                  // minimum window growth per round trip below idleQueueDelay
 
-	minPacedSegmentSize = 4 << 10 // bytes that are sent at once: a sixteenth of the window
+	minPacedSegmentSize = 4 << 10 // bounds the bytes sent at once, normally a sixteenth of the window
 	maxPacedSegmentSize = 32 << 10
 	minWindow           = 2 * minPacedSegmentSize
 	initialWindow       = 64 << 10
 	maxWindow           = 16 << 20
 
-	pacingGain        = 1.25                 // a window leaves so much faster than in a round trip, and not in one burst
-	timerSlack        = 5 * time.Millisecond // of a timer, which is made up for
-	baseDelayPeriod   = time.Minute          // the shortest way counts for this period and the next: routes change, clocks drift
-	minProbeInterval  = 2 * time.Millisecond // between two markers
-	queueDelaySamples = 3                    // of which the least is believed: a busy machine makes a marker late, too
+	pacingGain        = 1.25                 // a window is spread over a round trip divided by this, not sent in one burst
+	timerSlack        = 5 * time.Millisecond // timer lateness that the pacer makes up for
+	baseDelayPeriod   = time.Minute          // a minimum delay counts for this period and the next: routes change, clocks drift
+	minProbeInterval  = 2 * time.Millisecond // minimum time between two probes
+	queueDelaySamples = 3                    // the smallest of these samples is used, as a busy machine also delays probes
 )
 
-// probeState is whether markers tell a pacer anything.
+// probeState tells whether a pacer is getting measurements from probes.
 type probeState uint8
 
 const (
-	probingUnavailable probeState = iota // none can be sent: nothing is held back
-	probingIdle                          // none was needed of late: bulk waits for the first to leave
+	probingUnavailable probeState = iota // probes cannot be sent, so data is not paced
+	probingIdle                          // no probe was needed recently; data waits until the first one is sent
 	probingActive
 )
 
-// sentProbe is what was known when one left.
+// sentProbe records the state of the pacer at the time a probe was sent.
 type sentProbe struct {
 	sentAt        time.Time
 	bytesSent     int64
@@ -47,38 +52,39 @@ type sentProbe struct {
 	window        float64
 }
 
-// pacer holds back the bulk to one box. Times on the way are by two clocks, so only their differences mean anything.
+// pacer limits the rate of bulk data to one box. One-way delays are measured with two different
+// clocks, so only the differences between them are meaningful.
 type pacer struct {
-	probeNeeded chan struct{} // holds a token when a marker should go
+	probeNeeded chan struct{} // holds a token when a probe should be sent
 	writers     priorityTracker
 
-	mu                sync.Mutex // guards all below
+	mu                sync.Mutex // guards the fields below
 	probeState        probeState
-	windowOpened      chan struct{} // closed and replaced when more may go
-	window            float64       // bytes
+	windowOpened      chan struct{} // closed and replaced when more data may be sent
+	window            float64       // in bytes
 	bytesSent         int64
 	bytesAcked        int64
-	pendingProbes     []sentProbe // not answered yet
-	nextSendAt        time.Time   // when the next piece may go
+	pendingProbes     []sentProbe // probes that have no reply yet
+	nextSendAt        time.Time   // when the next segment may be sent
 	rtt               time.Duration
-	baseDelays        []time.Duration // the shortest of this period and, first, of the one before
-	periodStart       time.Time       // when this one began
-	queueDelays       []time.Duration // of the last markers
-	lastUnsaturatedAt time.Time       // when one of them found the line not full
+	baseDelays        []time.Duration // minimum one-way delay of the previous period, then of the current one
+	periodStart       time.Time       // start of the current period
+	queueDelays       []time.Duration // queueing delays of the latest probes
+	lastUnsaturatedAt time.Time       // when a probe last found the link not saturated
 }
 
 func newPacer() *pacer {
 	return &pacer{probeNeeded: make(chan struct{}, 1), windowOpened: make(chan struct{}), window: initialWindow}
 }
 
-// segmentSize returns how much may be sent at once.
+// segmentSize returns the number of bytes that may be sent at once.
 func (p *pacer) segmentSize() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return min(max(int(p.window/16), minPacedSegmentSize), maxPacedSegmentSize)
 }
 
-// reserve returns how long n bytes wait for those before them.
+// reserve schedules n bytes and returns how long they must wait for the data before them.
 func (p *pacer) reserve(now time.Time, n int) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -90,7 +96,8 @@ func (p *pacer) reserve(now time.Time, n int) time.Duration {
 	return wait
 }
 
-// windowWaitChan returns nil when a piece may go, else a channel that is closed when it is worth asking again.
+// windowWaitChan returns nil if a segment may be sent. Otherwise it returns a channel that is
+// closed when the caller should check again.
 func (p *pacer) windowWaitChan() <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -103,7 +110,7 @@ func (p *pacer) windowWaitChan() <-chan struct{} {
 	return p.windowOpened
 }
 
-// recordSent notes bytes that have left.
+// recordSent records that n bytes were sent.
 func (p *pacer) recordSent(n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -118,7 +125,8 @@ func (p *pacer) requestProbe() {
 	}
 }
 
-// queueDelay returns how long the last bulk waited on its way, and for how long the line has been full.
+// queueDelay returns the queueing delay of the latest bulk data, and how long the link has been
+// saturated.
 func (p *pacer) queueDelay() (wait, saturatedFor time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -131,7 +139,8 @@ func (p *pacer) queueDelay() (wait, saturatedFor time.Duration) {
 	return wait, saturatedFor
 }
 
-// resetMeasurements forgets all but the window: the next markers may take another way, to another clock.
+// resetMeasurements sets the probe state and discards all measurements except the window. The next
+// probes may take another route and be timed by another clock.
 func (p *pacer) resetMeasurements(s probeState) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -139,7 +148,7 @@ func (p *pacer) resetMeasurements(s probeState) {
 	p.wakeWriters()
 }
 
-// markProbingActive lets bulk follow the first marker.
+// markProbingActive lets bulk data flow after the first probe has been sent.
 func (p *pacer) markProbingActive() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -149,14 +158,15 @@ func (p *pacer) markProbingActive() {
 	}
 }
 
-// wakeWriters wakes who waits. p.mu is held.
+// wakeWriters wakes the writers that are waiting for the window. The caller must hold p.mu.
 func (p *pacer) wakeWriters() {
 	close(p.windowOpened)
 	p.windowOpened = make(chan struct{})
 }
 
-// recordProbeSent notes a marker that leaves. It returns how long the next one waits at least; and, when a period begins,
-// how long the line must rest so that the way is not measured with a queue in it.
+// recordProbeSent records that a probe is being sent. It returns the minimum delay before the next
+// probe. At the start of a measurement period it also returns how long the link must be idle, so
+// that the base delay is measured with an empty queue.
 func (p *pacer) recordProbeSent(now time.Time) (next, drain time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -171,7 +181,8 @@ func (p *pacer) recordProbeSent(now time.Time) (next, drain time.Duration) {
 
 const unknownBaseDelay = time.Duration(1<<63 - 1)
 
-// handleProbeReply takes in the answer to the oldest marker, which arrived when it says; false when none was asked for.
+// handleProbeReply processes the reply to the oldest outstanding probe. The arrived argument is the
+// arrival time that the reply reports. The result is false if no probe was outstanding.
 func (p *pacer) handleProbeReply(now, arrived time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -190,10 +201,11 @@ func (p *pacer) handleProbeReply(now, arrived time.Time) bool {
 	return true
 }
 
-// nextWindow returns the window after a marker. One that was not used does not grow, and shrinks by half at most. p.mu is held.
+// nextWindow returns the window size after the reply to probe m. A window that was not fully used
+// does not grow, and a window shrinks by at most half. The caller must hold p.mu.
 func (p *pacer) nextWindow(m sentProbe) float64 {
 	growth := 1 + (targetQueueDelay-slices.Min(p.queueDelays)).Seconds()/max(p.rtt, targetQueueDelay).Seconds()
-	target := min(m.window, float64(m.bytesInFlight))*growth + minPacedSegmentSize // the piece more has those that share a line come to equal parts
+	target := min(m.window, float64(m.bytesInFlight))*growth + minPacedSegmentSize // the extra segment makes flows on one link converge to equal shares
 	switch {
 	case slices.Max(p.queueDelays) < idleQueueDelay:
 		return max(p.window, target, min(m.window*slowStartGrowth, 2*float64(m.bytesInFlight)))
@@ -203,7 +215,8 @@ func (p *pacer) nextWindow(m sentProbe) float64 {
 	return max(target, m.window/2)
 }
 
-// recordOneWayDelay returns by how much a way was longer than the shortest. p.mu is held.
+// recordOneWayDelay records a one-way delay and returns the amount by which it exceeds the minimum,
+// which is the queueing delay. The caller must hold p.mu.
 func (p *pacer) recordOneWayDelay(delay time.Duration) time.Duration {
 	if len(p.baseDelays) == 0 {
 		p.baseDelays = []time.Duration{delay}

@@ -22,17 +22,18 @@ const (
 	testUplinkRate = 256 << 10
 )
 
-// pacingTestEnv is three boxes, each with an uplink of testUplinkRate that queues without end.
+// pacingTestEnv is a network of three boxes. Each has an uplink of testUplinkRate with an unbounded
+// queue.
 type pacingTestEnv struct {
 	*MemNetwork
 	t        *testing.T
 	networks map[ident.BoxID]*P2PNetwork
-	echoes   chan struct{} // of the frames that anna sends
+	echoes   chan struct{} // signals each echo of a frame that Anna sent
 	streams  []Stream
 	writers  sync.WaitGroup
 }
 
-// hostWithoutProbes is that of a release without markers.
+// hostWithoutProbes is the host of an older release that does not offer probeService.
 type hostWithoutProbes struct{ *memHost }
 
 func (h hostWithoutProbes) Handle(protocol string, who p2p.Access, fn func(context.Context, ident.BoxID, p2p.Stream)) {
@@ -69,7 +70,7 @@ func withPacingTestEnv(t *testing.T, old bool, fn func(v *pacingTestEnv)) {
 	})
 }
 
-// bulkSender counts what is sent without end.
+// bulkSender is a stream that sends data continuously and counts the bytes.
 type bulkSender struct {
 	Stream
 	bytesSent atomic.Int64
@@ -89,8 +90,9 @@ func (v *pacingTestEnv) startBulkSender(from, to ident.BoxID, r Priority) *bulkS
 	return f
 }
 
-// measure returns for some seconds the part of a line that each flood had, and the
-// round trip of a frame from anna to bert that nine of ten kept. Up to ten seconds, that is the longest.
+// measure observes the network for the given number of seconds. It returns the fraction of the
+// uplink that each sender used, and the 90th percentile of the round-trip time of frames from Anna
+// to Bert. For up to ten seconds, that percentile is the maximum.
 func (v *pacingTestEnv) measure(seconds int, senders ...*bulkSender) (shares []float64, rtt time.Duration) {
 	began := time.Now()
 	for _, f := range senders {
@@ -113,7 +115,9 @@ func (v *pacingTestEnv) measure(seconds int, senders ...*bulkSender) (shares []f
 	return shares, rtt
 }
 
-// Also after minutes, in which a queue must not come to be taken for the way; and to a box of an older release.
+// TestPacer_FillsUplinkWithoutDelayingFrames checks that bulk data fills the uplink without
+// delaying frames. This must still hold after several minutes, in which queueing delay must not be
+// mistaken for base delay. It must also hold if the receiver runs an older release.
 func TestPacer_FillsUplinkWithoutDelayingFrames(t *testing.T) {
 	for _, old := range []bool{false, true} {
 		withPacingTestEnv(t, old, func(v *pacingTestEnv) {
@@ -127,7 +131,8 @@ func TestPacer_FillsUplinkWithoutDelayingFrames(t *testing.T) {
 	}
 }
 
-// The second house passes on what it gets, and its household uploads, too.
+// TestPacer_IgnoresReturnPathDelay checks that a queue on the return path does not slow the sender.
+// Such a queue forms when the second house forwards the data or its household uploads something.
 func TestPacer_IgnoresReturnPathDelay(t *testing.T) {
 	withPacingTestEnv(t, false, func(v *pacingTestEnv) {
 		f := v.startBulkSender(annaBox, bertBox, PriorityNormal)
@@ -146,7 +151,7 @@ func TestPacer_YieldsToHouseholdTraffic(t *testing.T) {
 		v.measure(3)
 		call := mustDial(t, v.networks[annaBox].cfg.Host.(*memHost).net, carlBox, protocolForService("drop"))
 		v.streams = append(v.streams, call)
-		v.writers.Go(func() { // it takes half of the line, whatever happens
+		v.writers.Go(func() { // a video call that always takes half of the uplink
 			for b := make([]byte, testUplinkRate/2/50); ; time.Sleep(time.Second / 50) {
 				if _, err := call.Write(b); err != nil {
 					return
@@ -205,7 +210,9 @@ func TestPriority_HigherIsSentFirst(t *testing.T) {
 	}
 }
 
-// A stream that nobody reads has its turn for ever, and takes nothing of the line.
+// TestPriority_BlockedStreamDoesNotStarveOthers checks that a high-priority stream that nobody
+// reads does not leave the uplink idle. Such a stream counts as writing forever but uses no
+// bandwidth.
 func TestPriority_BlockedStreamDoesNotStarveOthers(t *testing.T) {
 	withPacingTestEnv(t, false, func(v *pacingTestEnv) {
 		v.networks[carlBox].Handle("drop", func(ctx context.Context, _ ident.BoxID, _ Stream) { <-ctx.Done() })
@@ -225,7 +232,7 @@ func TestPacedStream_DoesNotPaceInitialBytes(t *testing.T) {
 		b.Handle("drop", func(_ context.Context, _ ident.BoxID, s Stream) { io.Copy(io.Discard, s) })
 		p := newPacer()
 		p.markProbingActive()
-		p.recordSent(1 << 20) // others are sending
+		p.recordSent(1 << 20) // other streams have filled the window
 		s := newPacedStream(mustDial(t, a, bertBox, "drop"), p, &sharedUplink{}, false)
 		begin := time.Now()
 		for range 4 {
@@ -246,12 +253,13 @@ func TestPacedStream_DoesNotPaceInitialBytes(t *testing.T) {
 	})
 }
 
-// endlessReader is an endless source.
+// endlessReader is an endless io.Reader.
 type endlessReader struct{}
 
 func (endlessReader) Read(b []byte) (int, error) { return len(b), nil }
 
-// Whatever a box answers, the window stays within its bounds, and answers that nobody asked for end the stream.
+// FuzzAnswersToMarkers checks that the window stays within its limits whatever a box replies, and
+// that an unsolicited reply ends the stream.
 func FuzzAnswersToMarkers(f *testing.F) {
 	f.Add(make([]byte, 5*probeSize))
 	f.Add(slices.Concat(slices.Repeat([]byte{0x80}, probeSize), slices.Repeat([]byte{0x7f}, probeSize), slices.Repeat([]byte{0xff}, probeSize+3)))

@@ -11,17 +11,19 @@ import (
 )
 
 const (
-	// probeService answers each marker with as many bytes, of which the first eight say when it
-	// came: nanoseconds since some moment, big-endian, never zero.
+	// probeService answers each delay probe with a reply of the same size. The first eight bytes of
+	// the reply are the arrival time of the probe, as big-endian nanoseconds since an arbitrary
+	// moment. The value is never zero.
 	probeService = "redhen/marker/1"
-	// pingProtocol is libp2p's, and stands in at boxes without probeService. It sends the zeros of a
-	// marker back, so a queue on the way back is taken for one on the way there.
+	// pingProtocol is libp2p's ping protocol, the fallback for boxes without probeService. It
+	// echoes the zeros of a probe without a timestamp, so queueing on the return path is mistaken
+	// for queueing on the forward path.
 	pingProtocol     = "/ipfs/ping/1.0.0"
 	probeSize        = 32
-	probeIdleTimeout = 10 * time.Second // after the last marker their stream ends
+	probeIdleTimeout = 10 * time.Second // the probe stream ends this long after the last probe
 )
 
-// serveProbes serves probeService.
+// serveProbes is the handler of probeService.
 func serveProbes(ctx context.Context, _ ident.BoxID, s p2p.Stream) {
 	defer s.Reset()
 	defer context.AfterFunc(ctx, func() { s.Reset() })()
@@ -37,7 +39,8 @@ func serveProbes(ctx context.Context, _ ident.BoxID, s p2p.Stream) {
 	}
 }
 
-// runProbeLoop sends markers to a box whenever bulk goes there, until ctx ends.
+// runProbeLoop sends delay probes to a box whenever bulk data is sent to that box, until ctx is
+// canceled.
 func (p *P2PNetwork) runProbeLoop(ctx context.Context, to ident.BoxID, c *pacer) {
 	defer c.resetMeasurements(probingUnavailable)
 	for {
@@ -69,11 +72,12 @@ func (p *P2PNetwork) openProbeStream(ctx context.Context, to ident.BoxID) (p2p.S
 	return s, nil
 }
 
-// sendProbes sends one at once, and one behind further bulk, until the stream breaks or has been idle for long.
+// sendProbes sends one probe immediately, and another whenever more bulk data has been sent. It
+// returns when the stream breaks or has been idle for probeIdleTimeout.
 func (p *P2PNetwork) sendProbes(ctx context.Context, s p2p.Stream, c *pacer) {
 	defer context.AfterFunc(ctx, func() { s.Reset() })()
 	ended := make(chan struct{})
-	go func() { // ends with the stream
+	go func() { // exits when the stream ends
 		defer close(ended)
 		readProbeReplies(s, c)
 	}()
@@ -81,7 +85,7 @@ func (p *P2PNetwork) sendProbes(ctx context.Context, s p2p.Stream, c *pacer) {
 	for zeros := make([]byte, probeSize); ; {
 		now := time.Now()
 		next, drain := c.recordProbeSent(now)
-		s.SetDeadline(now.Add(probeIdleTimeout)) // an error shows at the write
+		s.SetDeadline(now.Add(probeIdleTimeout)) // the write reports any error
 		if _, err := s.Write(zeros); err != nil {
 			return
 		}
@@ -99,7 +103,8 @@ func (p *P2PNetwork) sendProbes(ctx context.Context, s p2p.Stream, c *pacer) {
 	}
 }
 
-// readProbeReplies tells the pacer of them until the stream ends, or one comes that nobody asked for.
+// readProbeReplies passes probe replies to the pacer until the stream ends or an unsolicited reply
+// arrives.
 func readProbeReplies(s io.Reader, c *pacer) {
 	began := time.Now()
 	for b := make([]byte, probeSize); ; {

@@ -6,41 +6,42 @@ import (
 	"time"
 )
 
-// What a keeper's limit does. It holds for all bulk that leaves the box, to whomever, and
-// nobody else can lift it. Bulk of the keeper's own goes first: while there is some, the
-// rest gets an eighth.
+// These constants tune the keeper's bandwidth limit. The limit applies to all bulk data that leaves
+// the box, whatever its destination, and nobody else can lift it. The keeper's own data has
+// priority: while it is being sent, all other data gets an eighth of the limit.
 const (
-	limitRefreshInterval = time.Second            // how long a limit is taken to hold
-	othersShareDivisor   = 8                      // the part that others' bulk has beside the keeper's own
-	trafficActivePeriod  = time.Second            // how long the keeper's own bulk counts as under way
-	burstDuration        = 160 * time.Millisecond // of the limit goes at once,
-	minBurstBytes        = 1200                   // or a packet
+	limitRefreshInterval = time.Second            // how long the limit is cached
+	othersShareDivisor   = 8                      // other data gets 1/8 of the limit while the keeper's data is sent
+	trafficActivePeriod  = time.Second            // how long traffic counts as active after its last write
+	burstDuration        = 160 * time.Millisecond // one burst is this much time at the limit,
+	minBurstBytes        = 1200                   // but at least one packet
 )
 
-// trafficClass is one of the two kinds of bulk.
+// trafficClass is the state of one of the two classes of bulk data: the keeper's own and everybody
+// else's.
 type trafficClass struct {
-	nextSendAt time.Time // when the next bytes may go
-	lastSentAt time.Time // when some went last
+	nextSendAt time.Time // when the next bytes may be sent
+	lastSentAt time.Time // when bytes were last sent
 }
 
-// rateLimiter holds all bulk of a box to what its keeper gives.
+// rateLimiter applies the keeper's bandwidth limit to all bulk data that a box sends.
 type rateLimiter struct {
-	mu             sync.Mutex // guards all below
+	mu             sync.Mutex // guards the fields below
 	limitFunc      func(time.Time) int64
-	bytesPerSecond int64     // bytes per second; 0 = no limit
-	refreshedAt    time.Time // when limit was asked last
+	bytesPerSecond int64     // in bytes per second; 0 means no limit
+	refreshedAt    time.Time // when limitFunc was last called
 	keeperTraffic  trafficClass
 	otherTraffic   trafficClass
 }
 
-// setLimitFunc gives another limit; nil is none.
+// setLimitFunc replaces the function that returns the limit. Nil means no limit.
 func (s *rateLimiter) setLimitFunc(limit func(time.Time) int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.limitFunc, s.refreshedAt = limit, time.Time{}
 }
 
-// reserve takes n bytes and returns how long to wait before they go.
+// reserve accounts for n bytes and returns how long to wait before sending them.
 func (s *rateLimiter) reserve(now time.Time, n int, isKeeper bool) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -70,14 +71,15 @@ func (s *rateLimiter) reserve(now time.Time, n int, isKeeper bool) time.Duration
 	return wait
 }
 
-// isLimited reports whether a limit held when bulk went last.
+// isLimited reports whether a limit was in effect when bulk data was last sent.
 func (s *rateLimiter) isLimited() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.limitFunc != nil && s.bytesPerSecond > 0
 }
 
-// capBurst bounds what may be sent at once, so that a small limit holds within a second, too.
+// capBurst limits the n bytes to be sent at once, so that a low limit is also met within each
+// second.
 func (s *rateLimiter) capBurst(n int) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -89,19 +91,21 @@ func (s *rateLimiter) capBurst(n int) int {
 
 type keeperTrafficKey struct{}
 
-// WithKeeperTraffic says that what is sent on behalf of ctx is the keeper's own, and goes first.
+// WithKeeperTraffic returns a context that marks the data sent with it as the keeper's own. Such
+// data is sent first.
 func WithKeeperTraffic(ctx context.Context) context.Context {
 	return context.WithValue(ctx, keeperTrafficKey{}, true)
 }
 
-// IsKeeperTraffic reports whether Own was said of ctx.
+// IsKeeperTraffic reports whether ctx was marked by [WithKeeperTraffic].
 func IsKeeperTraffic(ctx context.Context) bool {
 	own, _ := ctx.Value(keeperTrafficKey{}).(bool)
 	return own
 }
 
-// SetUploadLimit bounds the bulk that leaves this box: limit returns bytes per second for a
-// moment, zero for no limit. It is asked about once a second. Frames are not bulk.
+// SetUploadLimit limits the bulk data that leaves this box. The limit function returns the rate in
+// bytes per second for a given time, or zero for no limit. It is called about once a second. The
+// limit does not apply to frames.
 func (p *P2PNetwork) SetUploadLimit(limit func(now time.Time) int64) {
 	p.uplink.limiter.setLimitFunc(limit)
 }

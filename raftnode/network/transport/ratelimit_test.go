@@ -11,8 +11,9 @@ import (
 	"redhen/provision/ident"
 )
 
-// measureBytesSent has a box send to another from several streams for a while, each its own or
-// not, under a limit, and returns the bytes that each sent.
+// measureBytesSent sends from one box to another for the given duration under a bandwidth limit. It
+// opens one stream for each element of isKeeper, which tells whether that stream carries the
+// keeper's own data. It returns the number of bytes that each stream sent.
 func measureBytesSent(t *testing.T, limit int64, duration time.Duration, isKeeper ...bool) (bytes []int64) {
 	bytes = make([]int64, len(isKeeper))
 	synctest.Test(t, func(t *testing.T) {
@@ -47,7 +48,7 @@ func measureBytesSent(t *testing.T, limit int64, duration time.Duration, isKeepe
 	return bytes
 }
 
-// TestUploadLimit_AppliesToAllStreams for all bulk together, whoever wants it.
+// TestUploadLimit_AppliesToAllStreams checks that the limit applies to the sum of all bulk streams.
 func TestUploadLimit_AppliesToAllStreams(t *testing.T) {
 	const seconds, limit = 60, 100_000
 	all := measureBytesSent(t, limit, seconds*time.Second, false, false, false)
@@ -57,8 +58,8 @@ func TestUploadLimit_AppliesToAllStreams(t *testing.T) {
 	}
 }
 
-// TestUploadLimit_PrefersKeeperTraffic: beside it the rest gets an eighth, and all of it when
-// there is nothing of the keeper's own.
+// TestUploadLimit_PrefersKeeperTraffic checks that other data gets an eighth of the limit while the
+// keeper's own data is being sent, and that the keeper's data alone can use the whole limit.
 func TestUploadLimit_PrefersKeeperTraffic(t *testing.T) {
 	const seconds, limit = 60, 100_000
 	both := measureBytesSent(t, limit, seconds*time.Second, false, true, false)
@@ -70,7 +71,8 @@ func TestUploadLimit_PrefersKeeperTraffic(t *testing.T) {
 	}
 }
 
-// TestRateLimiter_PicksUpChangedLimit within two seconds of what the keeper says.
+// TestRateLimiter_PicksUpChangedLimit checks that a change of the limit takes effect within two
+// seconds.
 func TestRateLimiter_PicksUpChangedLimit(t *testing.T) {
 	var s rateLimiter
 	now, limit := time.Unix(100, 0), int64(0)

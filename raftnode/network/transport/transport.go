@@ -1,5 +1,7 @@
-// Package transport carries raft's frames and the streams of larger things between the
-// boxes of a circle: over libp2p (Peers), and in memory for tests (Mesh).
+// Package transport carries data between the boxes of a circle. Frames are unreliable messages,
+// such as those of Raft. Streams are reliable and carry larger transfers, called bulk data.
+// [P2PNetwork] implements the transport over libp2p, and [MemNetwork] implements it in memory for
+// tests.
 package transport
 
 import (
@@ -11,50 +13,54 @@ import (
 	"redhen/provision/ident"
 )
 
-// MaxFrameSize is the largest frame that Send takes, in bytes: the largest raft entry
-// (1 MiB) with room for what raft and raftnode put around it.
+// MaxFrameSize is the size in bytes of the largest frame that [Network.Send] accepts. It fits the
+// largest Raft entry (1 MiB) plus the headers that Raft and raftnode add.
 const MaxFrameSize = 1<<20 + 64<<10
 
-// ErrUnreachable says that a box cannot be reached now.
+// ErrUnreachable means that a box cannot be reached at the moment.
 var ErrUnreachable = errors.New("box not in reach")
 
-// ErrServiceNotOffered says that the box was reached, and does not offer the service.
+// ErrServiceNotOffered means that the box was reached but does not offer the service.
 var ErrServiceNotOffered = errors.New("service not offered")
 
-// ErrStreamReset says that a stream ended before its time: reset by either side, or the link broke.
+// ErrStreamReset means that a stream ended prematurely, because either side reset it or the
+// connection broke.
 var ErrStreamReset = errors.New("stream reset")
 
-// Stream is one two-way flow of bytes to another box, authenticated and encrypted
-// below. Any error but io.EOF and os.ErrDeadlineExceeded is final for both directions.
+// Stream is a bidirectional byte stream to another box. The underlying connection is authenticated
+// and encrypted. Any error other than io.EOF and os.ErrDeadlineExceeded ends both directions
+// permanently.
 type Stream interface {
 	io.Reader
 	io.Writer
-	// Close ends both directions: what was written still arrives, what arrives is dropped.
+	// Close closes both directions. Data that was already written is still delivered, and incoming
+	// data is discarded.
 	Close() error
-	// CloseWrite tells the other side that no more comes; its Read returns io.EOF.
+	// CloseWrite closes the sending direction. The other side's Read then returns io.EOF.
 	CloseWrite() error
-	// Reset ends both directions at once, with an error at both ends.
+	// Reset aborts both directions immediately and causes an error at both ends.
 	Reset() error
 	SetDeadline(time.Time) error
 	SetReadDeadline(time.Time) error
 	SetWriteDeadline(time.Time) error
 }
 
-// Network is what one box sees of the others. Its methods may be called from any
-// goroutine; Handle and Receive are called before the first frame or stream arrives.
+// Network is one box's connection to the other boxes. Its methods are safe for concurrent use.
+// Handle and Receive must be called before the first stream or frame arrives.
 type Network interface {
-	// Send passes a frame of at most MaxFrameSize bytes to another box. It never blocks
-	// and promises nothing: a frame may be lost, come twice or late. The frame is the
-	// caller's again when Send returns.
+	// Send sends a frame of at most [MaxFrameSize] bytes to another box. It never blocks and makes
+	// no delivery guarantee: a frame may be lost, duplicated or delayed. The caller may reuse the
+	// frame after Send returns.
 	Send(to ident.BoxID, frame []byte)
-	// Receive names the one function that gets the frames of others. It is called
-	// from a few goroutines at most, one per sending box, and keeps the frame; while it runs,
-	// later frames of that box wait or are lost.
+	// Receive sets the single function that receives frames from other boxes. The function is
+	// called from at most one goroutine per sending box and may retain the frame. While it runs,
+	// later frames from that box wait or are dropped.
 	Receive(fn func(from ident.BoxID, frame []byte))
-	// Dial opens a stream to a service of another box. ctx bounds the opening only.
-	// That the service is not offered may also be found out at the first Read.
+	// Dial opens a stream to a service of another box. The context limits only the opening of the
+	// stream. If the box does not offer the service, the error may not appear until the first Read.
 	Dial(ctx context.Context, to ident.BoxID, service string) (Stream, error)
-	// Handle offers a service. fn runs in a goroutine of its own for every stream,
-	// which is closed when fn returns; ctx ends with the network.
+	// Handle registers the handler of a service. The handler runs in its own goroutine for every
+	// stream, and the stream is closed when the handler returns. The handler's context is canceled
+	// when the network shuts down.
 	Handle(service string, fn func(ctx context.Context, from ident.BoxID, s Stream))
 }

@@ -5,17 +5,18 @@ import (
 	"time"
 )
 
-// Priority says whose bulk goes first where the line has not room for all. A lower rank does not
-// stop meanwhile, but trickles.
+// Priority determines which bulk data is sent first when the uplink is saturated. Data of lower
+// priority does not stop, but continues at a low rate.
 type Priority uint8
 
 const (
-	PriorityBackground  Priority = iota // a further copy, for which nobody waits
-	PriorityNormal                      // a write on its way to a second house; and any stream of which nothing else is said
-	PriorityInteractive                 // somebody waits to read it
+	PriorityBackground  Priority = iota // an additional copy, for which nobody is waiting
+	PriorityNormal                      // a write being replicated to a second house; also the default
+	PriorityInteractive                 // a user is waiting to read the data
 )
 
-// SetPriority gives a rank to what is written to a stream from now on. A Mesh knows none.
+// SetPriority sets the priority of the data that is written to s from now on. It has no effect on
+// the streams of a [MemNetwork].
 func SetPriority(s Stream, r Priority) {
 	if s, ok := s.(*pacedStream); ok {
 		s.mu.Lock()
@@ -24,7 +25,8 @@ func SetPriority(s Stream, r Priority) {
 	}
 }
 
-// maxYieldTime is how long one piece gives way.
+// maxYieldTime returns the longest time for which one segment of this priority yields to higher
+// priorities.
 func (r Priority) maxYieldTime() time.Duration {
 	if r == PriorityBackground {
 		return time.Second
@@ -32,17 +34,18 @@ func (r Priority) maxYieldTime() time.Duration {
 	return 100 * time.Millisecond
 }
 
-// priorityHoldTime is for how long after a write: the next chunk is read from the disk meanwhile.
+// priorityHoldTime is how long a priority still counts as active after a write. It bridges the time
+// in which the writer reads its next chunk from disk.
 const priorityHoldTime = 20 * time.Millisecond
 
-// priorityTracker knows of which ranks streams are writing.
+// priorityTracker tracks the priorities of the streams that are currently writing.
 type priorityTracker struct {
-	mu           sync.Mutex // guards all below
+	mu           sync.Mutex // guards the fields below
 	activeWrites [PriorityInteractive + 1]int
 	lastWriteAt  [PriorityInteractive + 1]time.Time
 }
 
-// beginWrite notes a write until done is called.
+// beginWrite records that a write of priority r is in progress until done is called.
 func (t *priorityTracker) beginWrite(r Priority) (done func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -55,7 +58,8 @@ func (t *priorityTracker) beginWrite(r Priority) (done func()) {
 	}
 }
 
-// isHigherPriorityActive reports whether it is the turn of a higher rank.
+// isHigherPriorityActive reports whether a stream with a priority above r is writing or has just
+// written.
 func (t *priorityTracker) isHigherPriorityActive(r Priority) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -67,17 +71,18 @@ func (t *priorityTracker) isHigherPriorityActive(r Priority) bool {
 	return false
 }
 
-// sharedUplink is what the bulk to all boxes shares.
+// sharedUplink holds the state that is shared by the bulk data to all boxes.
 type sharedUplink struct {
 	limiter rateLimiter
 	writers priorityTracker
 
-	mu           sync.Mutex // guards all below
-	queueEmptyAt time.Time  // when the queue of what has left is gone
-	pausedUntil  time.Time  // until when
+	mu           sync.Mutex // guards the fields below
+	queueEmptyAt time.Time  // when the data sent so far will have left the queue
+	pausedUntil  time.Time  // bulk data is paused until this time
 }
 
-// recordSend notes a piece that leaves behind a queue, and returns how long it waits for the end of a rest.
+// recordSend records that a segment is being sent with the given queueing delay. It returns how
+// long the segment must wait for a pause to end.
 func (u *sharedUplink) recordSend(now time.Time, queueDelay time.Duration) time.Duration {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -85,8 +90,9 @@ func (u *sharedUplink) recordSend(now time.Time, queueDelay time.Duration) time.
 	return u.pausedUntil.Sub(now)
 }
 
-// pauseUntilDrained has all bulk rest until its queue is gone, and for so long at least; it returns after how long a marker
-// has the line to itself. Else the queue of the bulk to one box would be taken for a part of the way to another.
+// pauseUntilDrained pauses all bulk data until the uplink's queue is empty, and for at least
+// minPause. It returns the time after which a probe has the uplink to itself. Without the pause,
+// queued data for one box would be mistaken for part of the base delay to another box.
 func (u *sharedUplink) pauseUntilDrained(now time.Time, minPause time.Duration) time.Duration {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -9,10 +9,12 @@ import (
 	"redhen/provision/wire"
 )
 
-// maxWatermarkFileSize bounds the file of the other boxes' counts, in bytes.
+// maxWatermarkFileSize is the maximum size in bytes of the file that stores the other boxes'
+// watermarks.
 const maxWatermarkFileSize = 32 << 20
 
-// takeUnsaved returns the counts of some boxes, nil when nothing is to be written.
+// takeUnsaved returns the watermarks of the given boxes and clears the dirty flag. It returns nil
+// if nothing needs to be saved.
 func (t *Tracker) takeUnsaved(boxes []ident.BoxID) map[ident.BoxID][]Watermark {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -27,11 +29,12 @@ func (t *Tracker) takeUnsaved(boxes []ident.BoxID) map[ident.BoxID][]Watermark {
 	return watermarks
 }
 
-// Load reads what is remembered of the others, before any beat. A file that is missing, old or damaged only lets less be noticed.
+// Load reads the saved watermarks of the other boxes. It must be called before the first heartbeat.
+// A missing, outdated or corrupt file only means that fewer rollbacks are detected.
 func (t *Tracker) Load(path string) {
 	var saved map[ident.BoxID][]Watermark
 	if b, ok := atomicfile.ReadVerified(path, maxWatermarkFileSize); !ok || wire.Unmarshal(b, &saved) != nil {
-		return // a count that is too high would say for ever that a friend forgot
+		return // a corrupt watermark that is too high would report a peer's rollback forever
 	}
 	for box, list := range saved {
 		for _, c := range list {
@@ -41,7 +44,8 @@ func (t *Tracker) Load(path string) {
 	t.dirty = false
 }
 
-// Save writes the counts of some boxes, if any has changed since the last try.
+// Save writes the watermarks of the given boxes, if any watermark has changed since the last
+// attempt.
 func (t *Tracker) Save(path string, boxes []ident.BoxID) error {
 	watermarks := t.takeUnsaved(boxes)
 	if watermarks == nil {

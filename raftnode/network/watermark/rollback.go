@@ -8,25 +8,28 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// Rollback says that a replica began this run with less than it once had on its disk.
+// Rollback records that a local replica started this run with fewer log entries than it once had on
+// disk.
 type Rollback struct {
 	Shard           ident.ShardID
-	LogEndAtStart   entry.Position // where its log ended at the start; zero: it was not there
-	LastKnownCommit entry.Position // the last committed entry that it is known to have had
-	ReportedBy      ident.BoxID    // who knows that
+	LogEndAtStart   entry.Position // end of the log at startup; zero if the replica was missing
+	LastKnownCommit entry.Position // the last committed entry that the replica is known to have had
+	ReportedBy      ident.BoxID    // the box that remembered the watermark
 
-	LostEverywhere bool // no box of the circle has that entry any more
+	LostEverywhere bool // no box in the circle has that entry any more
 
-	WaitAbandoned bool // none that could lead has it
+	WaitAbandoned bool // no replica that could become leader has that entry
 }
 
+// replicaKey identifies a replica across shards.
 type replicaKey struct {
 	shard ident.ShardID
 	id    ident.ReplicaID
 }
 
-// detectRollbacks takes what a friend remembers of this box. It is held against the logs as they
-// were found: they may have grown since, and with other entries.
+// detectRollbacks checks the watermarks that a peer remembers for this box, and reports whether it
+// found a new rollback. It compares them with the ends of the logs at startup, because the logs may
+// have grown since then, possibly with different entries.
 func (t *Tracker) detectRollbacks(by ident.BoxID, remembered []Watermark) (detected bool) {
 	for _, c := range remembered {
 		key, f := replicaKey{c.Shard, c.Replica}, Rollback{Shard: c.Shard, LastKnownCommit: c.Position, ReportedBy: by}
@@ -41,14 +44,15 @@ func (t *Tracker) detectRollbacks(by ident.BoxID, remembered []Watermark) (detec
 	return detected
 }
 
-// IsAwaitingReportFrom reports whether a box has yet to tell what it remembers of this one.
+// IsAwaitingReportFrom reports whether a box has yet to report the watermarks that it remembers for
+// this box.
 func (t *Tracker) IsAwaitingReportFrom(box ident.BoxID) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.heartbeatsToWait[box] > 0
 }
 
-// RollbackOf returns what a replica is known to have forgotten.
+// RollbackOf returns the rollback that was detected for a replica, if any.
 func (t *Tracker) RollbackOf(shard ident.ShardID, id ident.ReplicaID) (Rollback, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -56,7 +60,8 @@ func (t *Tracker) RollbackOf(shard ident.ShardID, id ident.ReplicaID) (Rollback,
 	return f, ok
 }
 
-// AbandonRecoveryWait ends the wait for it.
+// AbandonRecoveryWait stops waiting for a rolled-back replica to recover its entries, because no
+// replica that could become leader has them. The lost argument is true if no box has them at all.
 func (t *Tracker) AbandonRecoveryWait(shard ident.ShardID, id ident.ReplicaID, lost bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -65,8 +70,9 @@ func (t *Tracker) AbandonRecoveryWait(shard ident.ShardID, id ident.ReplicaID, l
 	t.rollbacks[replicaKey{shard, id}] = f
 }
 
-// storePeerWatermark remembers a count of another box; false when there is no room. Under one number it
-// never falls: a box that forgot hears of it at every start, until it has caught up.
+// storePeerWatermark stores a watermark of another box. It returns false if the limit of
+// maxReportsPerBox is reached. The watermark of a replica ID never decreases, so a box that lost
+// entries is reminded at every start until it has caught up.
 func (t *Tracker) storePeerWatermark(box ident.BoxID, boot uint64, c Watermark) bool {
 	if t.peerWatermarks[box] == nil {
 		t.peerWatermarks[box] = map[ident.ShardID]Watermark{}
@@ -87,7 +93,8 @@ func (t *Tracker) storePeerWatermark(box ident.BoxID, boot uint64, c Watermark) 
 	return true
 }
 
-// watermarksFromEarlierRuns returns the counts that a box told in other runs than this one.
+// watermarksFromEarlierRuns returns the watermarks that a box reported in runs other than the one
+// with the given boot ID.
 func (t *Tracker) watermarksFromEarlierRuns(box ident.BoxID, boot uint64) (list []Watermark) {
 	for _, shard := range slices.Sorted(maps.Keys(t.peerWatermarks[box])) {
 		if c := t.peerWatermarks[box][shard]; c.BootID != boot {

@@ -7,6 +7,8 @@ import (
 	"redhen/provision/ident"
 )
 
+// storeIn stores the report in reports, with its sizes clamped to a valid range. For a removed
+// replica or the circle shard, it deletes the entry instead.
 func (r ReplicaReport) storeIn(reports map[ident.ShardID]ReplicaReport) {
 	if r.Watermark.Replica == 0 || r.Watermark.Shard == ident.CircleShard {
 		delete(reports, r.Watermark.Shard)
@@ -17,16 +19,16 @@ func (r ReplicaReport) storeIn(reports map[ident.ShardID]ReplicaReport) {
 	reports[r.Watermark.Shard] = r
 }
 
-// maxSpaceBytes keeps sums of sizes from running over.
+// maxSpaceBytes caps a reported size so that sums of sizes cannot overflow.
 const maxSpaceBytes = 1 << 50
 
-// SpaceSize is the bytes of a space: files, older versions and what was removed.
+// SpaceSize is the size of a space in bytes, including its files, older versions and trash.
 type SpaceSize struct {
 	Bytes       int64
-	SharedBytes int64 // of them are in another space of its owner, too
+	SharedBytes int64 // the part that is also in another space of the same owner
 }
 
-// SetSharedBytes takes what a space here shares with others.
+// SetSharedBytes records how many bytes a local space shares with other spaces.
 func (t *Tracker) SetSharedBytes(shard ident.ShardID, bytes int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -41,7 +43,8 @@ func (t *Tracker) SetSharedBytes(shard ident.ShardID, bytes int64) {
 	}
 }
 
-// SpaceSizes returns the sizes of the spaces that this box or those others hold, each by the box that is furthest; nil below level 2.
+// SpaceSizes returns the size of each space that this box or one of the given boxes holds. Each
+// size comes from the most up-to-date replica. The result is nil below format level 2.
 func (t *Tracker) SpaceSizes(others []ident.BoxID) map[ident.ShardID]SpaceSize {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -64,7 +67,8 @@ func (t *Tracker) SpaceSizes(others []ident.BoxID) map[ident.ShardID]SpaceSize {
 	return sizes
 }
 
-// mergeNewerReports takes the friend's rows where they are further, or as far and know of more that is shared.
+// mergeNewerReports copies each of the peer's reports into best if it is more up to date than the
+// report there, or equally up to date with more shared bytes.
 func (p *peerState) mergeNewerReports(best map[ident.ShardID]ReplicaReport) {
 	for shard, report := range p.reports {
 		if old, ok := best[shard]; !ok || !old.Watermark.Position.IsAtLeast(report.Watermark.Position) || old.Watermark.Position == report.Watermark.Position && old.SharedBytes < report.SharedBytes {
@@ -73,25 +77,32 @@ func (p *peerState) mergeNewerReports(best map[ident.ShardID]ReplicaReport) {
 	}
 }
 
-// BoxCapacity is what a plan cannot read in the settings of a box.
+// BoxCapacity holds the facts about a box's storage that the placement planner needs and cannot
+// read from the box's settings.
 type BoxCapacity struct {
-	// DiskCapacity is the bytes that its chunks have and may have, zero when not known; Reserved of them are its keeper's alone.
+	// DiskCapacity is the number of bytes that the box's chunks use or could use, or zero if it is
+	// unknown. KeeperReserve is the part of it that only the keeper may use.
 	DiskCapacity  int64 `cbor:"1,keyasint,omitempty"`
 	KeeperReserve int64 `cbor:"2,keyasint,omitempty"`
-	// EnforcedQuota is the figure of BoxSettings.Given that the box keeps to, confirmed or not.
+	// EnforcedQuota is the value of [circlestate.BoxSettings.CircleQuota] that the box enforces,
+	// whether or not the keeper has confirmed it.
 	EnforcedQuota int64 `cbor:"3,keyasint,omitempty"`
-	// PendingBytes is the bytes of others that no space names yet, told while that figure leaves no room.
+	// PendingBytes is the number of bytes stored for other users that no space references yet. It
+	// is reported only while the enforced quota is used up.
 	PendingBytes int64 `cbor:"4,keyasint,omitempty"`
-	// AccountsAtQuota are those who have filled a room of their own there, sorted.
+	// AccountsAtQuota lists the accounts that have filled their individual quota on the box,
+	// sorted.
 	AccountsAtQuota []ident.AccountID `cbor:"5,keyasint,omitempty"`
 }
 
-// isApproxEqual reports whether it is no news. A disk that other programs use is never the same twice.
+// isApproxEqual reports whether r is so close to o that the difference is not worth sending. The
+// disk capacity is compared with a tolerance, because it changes constantly if other programs use
+// the disk.
 func (r BoxCapacity) isApproxEqual(o BoxCapacity) bool {
 	return max(r.DiskCapacity-o.DiskCapacity, o.DiskCapacity-r.DiskCapacity) <= o.DiskCapacity/64 && r.EnforcedQuota == o.EnforcedQuota && r.PendingBytes == o.PendingBytes && slices.Equal(r.AccountsAtQuota, o.AccountsAtQuota)
 }
 
-// SetLocalCapacity takes the room of this box.
+// SetLocalCapacity records the capacity of this box.
 func (t *Tracker) SetLocalCapacity(r BoxCapacity) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -102,7 +113,8 @@ func (t *Tracker) SetLocalCapacity(r BoxCapacity) {
 	}
 }
 
-// BoxCapacities returns the room of this box and of those that have told; nil below level 2.
+// BoxCapacities returns the capacity of this box and of every box that has reported one. The result
+// is nil below format level 2.
 func (t *Tracker) BoxCapacities(self ident.BoxID) map[ident.BoxID]BoxCapacity {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -1,8 +1,13 @@
-// Package watermark is what boxes tell each other of their replicas, beside the beats of a circle of level 2: how large each
-// is, how much room the box has, and its count, the last committed entry that it has on disk. Friends remember the counts and tell them
-// back after a restart: so a box learns that its card has forgotten something.
+// Package watermark exchanges replica metadata between boxes. In a circle at format level 2 or
+// higher, each box attaches three things to its heartbeats: the size of each of its replicas (its
+// copies of the Raft groups, or shards), its storage capacity, and each replica's commit watermark.
+// The watermark is the last committed entry that the replica has on disk.
 //
-// A row is sent until its arrival is confirmed, and then not before it changes or one of the two boxes restarts.
+// Peers remember the watermarks of a box and send them back after the box restarts. That is how a
+// box detects a rollback, in which its disk has lost data that it had acknowledged.
+//
+// A report is sent repeatedly until it is acknowledged. After that it is sent again only if it
+// changes or one of the two boxes restarts.
 package watermark
 
 import (
@@ -13,44 +18,46 @@ import (
 	"redhen/provision/ident"
 )
 
-// Tracker is what one box has told and heard. Its methods are safe for concurrent use.
+// Tracker holds the replica reports that this box sends and those that it has received. Its methods
+// are safe for concurrent use.
 type Tracker struct {
 	bootID         uint64
-	logEndsAtStart map[ident.ShardID]Watermark // where the logs ended; set by Begin
+	logEndsAtStart map[ident.ShardID]Watermark // where the logs ended at startup; set by Init
 	onChange       func()
 
-	mu               sync.Mutex // guards what follows
-	enabled          bool       // the circle is of level 2
-	seq              uint64     // grows with every change of own
+	mu               sync.Mutex // guards the fields below
+	enabled          bool       // the circle is at format level 2 or higher
+	seq              uint64     // increases with every change to the local reports
 	localReports     map[ident.ShardID]localReport
 	sharedBytes      map[ident.ShardID]int64
 	localCapacity    BoxCapacity
-	capacitySeq      uint64                      // at which room became so
-	peerCapacities   map[ident.BoxID]BoxCapacity // of the others
+	capacitySeq      uint64 // seq of the last change to localCapacity
+	peerCapacities   map[ident.BoxID]BoxCapacity
 	peers            map[ident.BoxID]*peerState
-	peerWatermarks   map[ident.BoxID]map[ident.ShardID]Watermark // the highest that each other box has told
-	dirty            bool                                        // counts has changed
-	heartbeatsToWait map[ident.BoxID]int                         // for so many more of its beats a box may take to tell what it remembers
+	peerWatermarks   map[ident.BoxID]map[ident.ShardID]Watermark // the highest watermarks that each other box has reported
+	dirty            bool                                        // peerWatermarks has unsaved changes
+	heartbeatsToWait map[ident.BoxID]int                         // remaining heartbeats in which each box may report what it remembers
 	rollbacks        map[replicaKey]Rollback
 }
 
-// localReport is a row, and the seq at which it became so.
+// localReport is the report of a local replica, with the sequence number of its last change.
 type localReport struct {
 	ReplicaReport
 	seq uint64
 }
 
-// peerState is how it stands with one other box.
+// peerState is the state of the exchange with one other box.
 type peerState struct {
 	bootID            uint64
-	ackedSeq          uint64      // it has our rows up to this seq
-	receivedSeq       uint64      // we have its rows up to this one
-	needsAck          bool        // and have to say so
-	earlierWatermarks []Watermark // what it told before this start of its own
+	ackedSeq          uint64      // the peer has this box's reports up to this sequence number
+	receivedSeq       uint64      // this box has the peer's reports up to this sequence number
+	needsAck          bool        // receivedSeq has yet to be acknowledged
+	earlierWatermarks []Watermark // watermarks that the peer reported before its current run
 	reports           map[ident.ShardID]ReplicaReport
 }
 
-// New returns an empty Book; boot is drawn at every start.
+// New returns an empty [Tracker]. The boot ID is a random number that the box chooses at every
+// start.
 func New(bootID uint64) *Tracker {
 	return &Tracker{
 		bootID: bootID, seq: 1, logEndsAtStart: map[ident.ShardID]Watermark{}, localReports: map[ident.ShardID]localReport{}, heartbeatsToWait: map[ident.BoxID]int{},
@@ -59,13 +66,19 @@ func New(bootID uint64) *Tracker {
 	}
 }
 
-// OnChange has fn called when On, Sizes, Rooms or Forgotten may say something new. It comes before all else; fn may not call the Book.
+// OnChange sets a function that is called when the result of IsEnabled, SpaceSizes, BoxCapacities
+// or RollbackOf may have changed. It must be called before any other method. The function must not
+// call the [Tracker].
 func (t *Tracker) OnChange(fn func()) { t.onChange = fn }
 
-// maxHeartbeatsToReport is in beats; a box that has told no counts by then has not heard of level 2.
+// maxHeartbeatsToReport is the number of heartbeats within which a box must report the watermarks
+// that it remembers. A box that has not done so by then does not know that the circle is at format
+// level 2.
 const maxHeartbeatsToReport = 3
 
-// Init notes where the logs end at a start, and at level 2 which friends are to tell what they remember. It comes before any beat.
+// Init records where the local logs end at startup. If enabled is true, which means format level 2,
+// it also records which peers must report the watermarks that they remember. It must be called
+// before the first heartbeat.
 func (t *Tracker) Init(logEnds []Watermark, enabled bool, peers []ident.BoxID) {
 	for _, c := range logEnds {
 		t.logEndsAtStart[c.Shard] = c
@@ -77,7 +90,7 @@ func (t *Tracker) Init(logEnds []Watermark, enabled bool, peers []ident.BoxID) {
 	}
 }
 
-// LocalWatermarks returns the counts of this box as they were noted last.
+// LocalWatermarks returns the most recently recorded watermarks of this box.
 func (t *Tracker) LocalWatermarks() map[ident.ShardID]Watermark {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -88,7 +101,8 @@ func (t *Tracker) LocalWatermarks() map[ident.ShardID]Watermark {
 	return watermarks
 }
 
-// UpdateLocalReports takes the rows of this box that have changed, and whether the circle is of level 2.
+// UpdateLocalReports records the local reports that have changed, and whether the circle is at
+// format level 2 or higher.
 func (t *Tracker) UpdateLocalReports(changed []ReplicaReport, enabled bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -102,14 +116,16 @@ func (t *Tracker) UpdateLocalReports(changed []ReplicaReport, enabled bool) {
 	}
 }
 
-// IsEnabled reports whether the circle is of level 2, or was a beat ago.
+// IsEnabled reports whether the circle is at format level 2 or higher. The result may be one
+// heartbeat out of date.
 func (t *Tracker) IsEnabled() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.enabled
 }
 
-// NextUpdate returns what goes with the next beat to a box, nil when nothing does.
+// NextUpdate returns the update to attach to the next heartbeat to a box, or nil if there is
+// nothing to send.
 func (t *Tracker) NextUpdate(to ident.BoxID) *Update {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -138,8 +154,12 @@ func (t *Tracker) NextUpdate(to ident.BoxID) *Update {
 	return out
 }
 
-// HandleHeartbeat takes a beat, and its news or nil, at any level: a disk may also have forgotten that the circle has risen.
-// It reports whether there is news of this box's own counts.
+// HandleHeartbeat processes a heartbeat and its update, which may be nil. It does so at any format
+// level, because a rolled-back disk may also have lost the circle's upgrade to level 2. The hearsUs
+// argument tells whether the sender receives this box's heartbeats.
+//
+// The result is true if there is new information about this box's own watermarks: a rollback was
+// detected, or the wait for the sender's report has ended.
 func (t *Tracker) HandleHeartbeat(from ident.BoxID, bootID uint64, hearsUs bool, in *Update) (changed bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -177,7 +197,8 @@ func (t *Tracker) applyUpdate(from ident.BoxID, p *peerState, in *Update) {
 	}
 }
 
-// peerStateFor begins anew with a box that has restarted; its sizes hold until it tells others.
+// peerStateFor returns the state for a box, and resets it if the box has restarted. The sizes that
+// the box reported earlier remain valid until it reports new ones.
 func (t *Tracker) peerStateFor(box ident.BoxID, bootID uint64) *peerState {
 	old := t.peers[box]
 	if old != nil && old.bootID == bootID {

@@ -6,36 +6,37 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// maxReportsPerBox bounds the rows of one box, with those of replicas that were given up.
+// maxReportsPerBox is the maximum number of replica reports for one box, including reports for
+// replicas that the box has removed.
 const maxReportsPerBox = 2 * circlestate.MaxSpaces
 
-// Update is what is new about the sender's replicas.
+// Update is attached to a heartbeat and carries the changes to the sender's replicas.
 type Update struct {
-	ReceiverBootID     uint64          `cbor:"1,keyasint"`           // the receiver's Boot
-	AckedSeq           uint64          `cbor:"2,keyasint,omitempty"` // the receiver's last Seq
-	Seq                uint64          `cbor:"3,keyasint,omitempty"` // grows with every change; 0: there are no news
-	IsFullSync         bool            `cbor:"4,keyasint,omitempty"` // Rows are all that the sender has
+	ReceiverBootID     uint64          `cbor:"1,keyasint"`           // the boot ID of the receiver
+	AckedSeq           uint64          `cbor:"2,keyasint,omitempty"` // the last Seq that the sender got from the receiver
+	Seq                uint64          `cbor:"3,keyasint,omitempty"` // increases with every change; 0 if the update has no changes
+	IsFullSync         bool            `cbor:"4,keyasint,omitempty"` // Reports covers all of the sender's replicas
 	Reports            []ReplicaReport `cbor:"5,keyasint,omitempty"`
-	ReceiverWatermarks []Watermark     `cbor:"6,keyasint,omitempty"` // with All: what the receiver told before its start
-	Capacity           *BoxCapacity    `cbor:"7,keyasint,omitempty"` // where it is new
+	ReceiverWatermarks []Watermark     `cbor:"6,keyasint,omitempty"` // with IsFullSync: the watermarks the receiver reported before its restart
+	Capacity           *BoxCapacity    `cbor:"7,keyasint,omitempty"` // set only if it has changed
 }
 
-// ReplicaReport is one replica.
+// ReplicaReport describes the watermark and size of one replica.
 type ReplicaReport struct {
 	Watermark   Watermark `cbor:"1,keyasint"`
-	Bytes       int64     `cbor:"2,keyasint,omitempty"` // of its space
-	SharedBytes int64     `cbor:"3,keyasint,omitempty"` // see Size
+	Bytes       int64     `cbor:"2,keyasint,omitempty"` // size of the replica's space
+	SharedBytes int64     `cbor:"3,keyasint,omitempty"` // see SpaceSize
 }
 
-// Watermark says that a replica has a committed entry on its disk.
+// Watermark is a commit watermark. It states that a replica has a committed entry on its disk.
 type Watermark struct {
 	Shard    ident.ShardID   `cbor:"1,keyasint"`
-	Replica  ident.ReplicaID `cbor:"2,keyasint,omitempty"` // 0: the box has given the shard up
+	Replica  ident.ReplicaID `cbor:"2,keyasint,omitempty"` // 0 if the box has removed its replica of the shard
 	Position entry.Position  `cbor:"3,keyasint"`
-	BootID   uint64          `cbor:"4,keyasint,omitempty"` // in which it was told first; stored, not sent
+	BootID   uint64          `cbor:"4,keyasint,omitempty"` // the run in which it was first reported; stored but not sent
 }
 
-// Size is about how many bytes it takes, 0 for nil.
+// Size returns the approximate encoded size of the update in bytes. It returns 0 for a nil update.
 func (t *Update) Size() int {
 	if t == nil {
 		return 0

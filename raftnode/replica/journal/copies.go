@@ -11,14 +11,16 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// Paths names the copies of one journal: files with the same bytes, best in different directories.
-// An Append waits for the disk to have the first and the last; those between reach it when the system writes them.
+// Paths lists the copies of one journal. The copies have identical contents and should be in
+// different directories. [Journal.Append] syncs the first and the last copy. The copies in between
+// reach the disk whenever the operating system writes them back.
 //
-// Invariant: they are made in their order, and removed against it. So the first is never missing without
-// damage, and one in which a power cut has left holes has the last beside it, of its generation.
+// Invariant: the copies are created in the order of the list and removed in reverse order. The
+// first copy is therefore missing only as a result of damage. A copy in which a power cut has left
+// holes is always accompanied by a last copy of the same generation.
 type Paths []string
 
-// tempPaths returns the names under which new files are filled.
+// tempPaths returns the temporary paths at which new copies are written.
 func (ps Paths) tempPaths() (temps Paths) {
 	for _, p := range ps {
 		temps = append(temps, p+statedir.SuffixNew)
@@ -26,7 +28,8 @@ func (ps Paths) tempPaths() (temps Paths) {
 	return temps
 }
 
-// renameTempFiles puts the fresh files in the place of the old ones, durably. Its error says "full" only while nothing is replaced.
+// renameTempFiles durably renames the temporary files over the old copies. It returns a disk-full
+// error only if no copy has been replaced yet.
 func (ps Paths) renameTempFiles(fsys vfs.FS) error {
 	for i, from := range ps.tempPaths() {
 		err := fsys.Rename(from, ps[i])
@@ -46,7 +49,7 @@ func (ps Paths) renameTempFiles(fsys vfs.FS) error {
 	return nil
 }
 
-// Remove removes those of the files that are there, durably.
+// Remove durably removes the copies that exist.
 func (ps Paths) Remove(fsys vfs.FS) error {
 	for _, p := range slices.Backward(ps) {
 		err := fsys.Remove(p)
@@ -60,7 +63,8 @@ func (ps Paths) Remove(fsys vfs.FS) error {
 	return nil
 }
 
-// fileCopies are open files to which all is done alike.
+// fileCopies holds the open copies of a journal. Its methods apply the same operation to every
+// copy.
 type fileCopies []vfs.File
 
 func (ps Paths) openAll(fsys vfs.FS, flag int) (cs fileCopies, err error) {
@@ -90,7 +94,7 @@ func (cs fileCopies) WriteAllAt(b []byte, at int64) error {
 	})
 }
 
-// syncedOnAppend returns those for which an Append waits.
+// syncedOnAppend returns the copies that [Journal.Append] must sync: the first and the last.
 func (cs fileCopies) syncedOnAppend() fileCopies {
 	if len(cs) <= 2 {
 		return cs

@@ -13,7 +13,7 @@ import (
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
-// replaceFileContents gives a file a content; nil removes it.
+// replaceFileContents replaces the contents of a file with b. If b is nil, it removes the file.
 func replaceFileContents(t *testing.T, d *vfstest.Disk, path string, b []byte) {
 	t.Helper()
 	must(t, d.Remove(path))
@@ -25,7 +25,8 @@ func replaceFileContents(t *testing.T, d *vfstest.Disk, path string, b []byte) {
 	}
 }
 
-// Whatever happens to all copies but one costs nothing, and that may be next.
+// TestOpen_RecoversFromSingleIntactCopy checks that no write is lost when all copies but one are
+// damaged, and that the surviving copy may be lost right afterwards.
 func TestOpen_RecoversFromSingleIntactCopy(t *testing.T) {
 	d := vfstest.New(1)
 	j := openTestJournal(t, d, testJournalPath)
@@ -74,7 +75,8 @@ func TestOpen_CombinesPartlyDamagedCopies(t *testing.T) {
 	checkPending(t, openTestJournal(t, d, testJournalPath), 1, 2, 3)
 }
 
-// A release that knows the first copy alone leaves no damage, before ours or in between.
+// TestOpen_OutdatedCopyIsNotDamage checks that running a release that knows only the first copy,
+// before or between runs of this release, is not reported as damage.
 func TestOpen_OutdatedCopyIsNotDamage(t *testing.T) {
 	d := vfstest.New(1)
 	for n := uint64(1); n <= 2; n++ {
@@ -105,7 +107,7 @@ func TestOpen_MidSectorTruncationIsDamage(t *testing.T) {
 	}
 }
 
-// unreadableFirstCopyFS is a disk that does not give the first copy.
+// unreadableFirstCopyFS is a file system that returns an I/O error when the first copy is opened.
 type unreadableFirstCopyFS struct{ vfs.FS }
 
 func (d unreadableFirstCopyFS) OpenFile(name string, flag int) (vfs.File, error) {
@@ -121,7 +123,9 @@ func TestOpen_ToleratesUnreadableCopy(t *testing.T) {
 	checkPending(t, openTestJournal(t, unreadableFirstCopyFS{d}, testJournalPath), 1)
 }
 
-// The copy for which nobody waits has holes after a power cut, and the next may come while it is made anew.
+// TestOpen_SurvivesConsecutivePowerCuts checks a second power cut during recovery. The first power
+// cut leaves holes in the copy that is not synced, and the second may happen while that copy is
+// being rewritten.
 func TestOpen_SurvivesConsecutivePowerCuts(t *testing.T) {
 	for cut := range 70 {
 		d := vfstest.New(uint64(cut))

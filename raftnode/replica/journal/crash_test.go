@@ -23,19 +23,19 @@ import (
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
-// journalModel is what a journal has confirmed.
+// journalModel tracks which writes a journal has confirmed, for comparison after a crash.
 type journalModel struct {
 	nextSeq     uint64
-	confirmed   []uint64        // not resolved, in order
-	resolved    map[uint64]bool // these may come back
-	unconfirmed map[uint64]bool // these were refused or cut, and may be there after a cut
+	confirmed   []uint64        // unresolved writes, in order
+	resolved    map[uint64]bool // may reappear after a crash
+	unconfirmed map[uint64]bool // rejected or interrupted; may exist after a power cut
 }
 
 func newJournalModel() *journalModel {
 	return &journalModel{nextSeq: 1, resolved: map[uint64]bool{}, unconfirmed: map[uint64]bool{}}
 }
 
-// runRandomOps does n random things with j; it ends with the first error.
+// runRandomOps performs n random appends and resolves on j. It stops at the first error.
 func (b *journalModel) runRandomOps(j *Journal, rng *rand.Rand, n int) error {
 	for range n {
 		if rng.IntN(3) == 0 && len(b.confirmed) > 0 {
@@ -68,7 +68,8 @@ func (b *journalModel) runRandomOps(j *Journal, rng *rand.Rand, n int) error {
 	return nil
 }
 
-// checkJournal compares a reopened journal with the book, and takes over what it has.
+// checkJournal compares a reopened journal with the model, and then updates the model to the
+// journal's contents.
 func (b *journalModel) checkJournal(t *testing.T, j *Journal) {
 	t.Helper()
 	if j.WasRepaired() {
@@ -95,12 +96,14 @@ func (b *journalModel) checkJournal(t *testing.T, j *Journal) {
 	for _, n := range got {
 		delete(b.unconfirmed, n)
 	}
-	b.unconfirmed = map[uint64]bool{} // what is not here now never comes
+	b.unconfirmed = map[uint64]bool{} // a write that is missing now must never appear
 	maps.DeleteFunc(b.resolved, func(uint64, bool) bool { return true })
 }
 
 func discardLogger() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
+// runPowerCutRounds runs rounds of random operations, each ended by a power cut, and checks the
+// journal after each round.
 func runPowerCutRounds(t *testing.T, seed uint64, rounds int) {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	d, b := vfstest.New(seed), newJournalModel()
@@ -133,8 +136,9 @@ func runPowerCutRounds(t *testing.T, seed uint64, rounds int) {
 	}
 }
 
-// What was confirmed and not resolved is pending after a power cut at any
-// operation, in its order; what was lost once never comes back.
+// TestJournal_ConfirmedWritesSurvivePowerCuts checks that, after a power cut at any operation, all
+// confirmed and unresolved writes are pending in their original order. It also checks that a write
+// that was lost once never reappears.
 func TestJournal_ConfirmedWritesSurvivePowerCuts(t *testing.T) {
 	seeds := uint64(15)
 	if !testtier.Long {
@@ -145,7 +149,8 @@ func TestJournal_ConfirmedWritesSurvivePowerCuts(t *testing.T) {
 	}
 }
 
-// Files that have been written anew, too.
+// TestJournal_SurvivesPowerCutDuringRewrite checks that confirmed writes also survive a power cut
+// while the file is being rewritten.
 func TestJournal_SurvivesPowerCutDuringRewrite(t *testing.T) {
 	for cut := 1; cut < 30; cut++ {
 		d := vfstest.New(uint64(cut))
@@ -160,7 +165,7 @@ func TestJournal_SurvivesPowerCutDuringRewrite(t *testing.T) {
 				must(t, j.Resolve(testWriteID(n+1)))
 			}
 		}
-		j.file.initialSize = 0 // so that it is due
+		j.file.initialSize = 0 // makes a rewrite due
 		d.CutPowerAt(cut)
 		err = j.Append(testWrite(1000))
 		if err == nil {
@@ -194,14 +199,15 @@ func TestJournal_LosesWritesIfDiskIgnoresSyncs(t *testing.T) {
 	}
 }
 
-// What lies behind a hole was never confirmed. It is left out, and stays out when
-// the hole is filled by a write of the same length.
+// TestJournal_DiscardsBatchesAfterTornWrite checks the batches after a hole, which were never
+// confirmed. They must be ignored, even after a write of the same length has been appended in place
+// of the hole.
 func TestJournal_DiscardsBatchesAfterTornWrite(t *testing.T) {
 	d := vfstest.New(1)
 	j := openTestJournal(t, d, testJournalPath)
 	must(t, j.Append(testWrite(1)))
 	hole := j.file.writeOffset
-	for _, w := range testWrites(2, 3) { // the power goes before the sync of both
+	for _, w := range testWrites(2, 3) { // the power fails before either is synced
 		must(t, j.file.writeRecords([]record{{recordKindWrite, wire.MustMarshal(w)}}))
 	}
 	for _, path := range testCopyPaths(testJournalPath) {
@@ -260,7 +266,7 @@ func TestJournal_FullDiskRejectsWritesWithoutLoss(t *testing.T) {
 		if refused == 0 {
 			t.Errorf("%d bytes of room: never full", freeBytes)
 		}
-		b.unconfirmed = map[uint64]bool{} // refused, and so not even after a restart
+		b.unconfirmed = map[uint64]bool{} // rejected writes must not appear after a restart
 		d.SetCapacity(1)
 		j = openTestJournal(t, d, testJournalPath)
 		b.checkJournal(t, j)
@@ -274,7 +280,8 @@ func TestJournal_FullDiskRejectsWritesWithoutLoss(t *testing.T) {
 	}
 }
 
-// A bit that flips in what was confirmed, in all copies, is damage or costs nothing.
+// TestOpen_DetectsCorruption flips the same bit of confirmed data in all copies. Open must either
+// report damage or lose nothing.
 func TestOpen_DetectsCorruption(t *testing.T) {
 	d := vfstest.New(1)
 	j := openTestJournal(t, d, testJournalPath)
@@ -329,7 +336,8 @@ func readFirstCopy(t *testing.T, d *vfstest.Disk) []byte {
 	return b
 }
 
-// TestKillNine lets another process append and say so, and kills it.
+// TestKillNine starts a child process that appends writes and prints each confirmed one. It kills
+// the child and checks that all confirmed writes survive.
 func TestKillNine(t *testing.T) {
 	const key = "REDHEN_JOURNAL_UNDER_TEST"
 	if path := os.Getenv(key); path != "" {
@@ -362,7 +370,8 @@ func TestKillNine(t *testing.T) {
 	}
 }
 
-// appendForever appends one write after the other and prints those confirmed.
+// appendForever appends one write after another and prints the sequence number of each confirmed
+// write.
 func appendForever(path string) {
 	j, err := Open(vfs.OS{}, testCopyPaths(path), discardLogger())
 	if err != nil {

@@ -12,22 +12,24 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// journalFile is a journal on disk, in all its copies. Callers hold turn.
+// journalFile is the on-disk representation of a journal, including all its copies. Callers must
+// hold Journal.fileLock.
 type journalFile struct {
 	fs            vfs.FS
 	paths         Paths
 	copies        fileCopies
 	generation    uint64
-	nextBatch     uint64 // of the next batch
-	syncedBatches uint64 // batches known to be synced
-	writeOffset   int64  // where the next batch goes
-	zeroedEnd     int64  // up to here the file is written
-	initialSize   int64  // end when the file was new
-	needsRewrite  bool   // nothing may be appended: a new file has to be written first
+	nextBatch     uint64 // sequence number of the next batch
+	syncedBatches uint64 // number of batches known to be synced
+	writeOffset   int64  // offset of the next batch
+	zeroedEnd     int64  // the file is written, with batches or zeros, up to here
+	initialSize   int64  // writeOffset when the file was created
+	needsRewrite  bool   // a new file must be written before the next append
 	stopErr       error
 }
 
-// openJournalFile goes on behind what was scanned. Unless all copies are alike, new ones have to be written first.
+// openJournalFile opens the scanned copies for appending after their last batch. If the copies are
+// not identical and clean, it marks the file as needing a rewrite instead.
 func openJournalFile(fsys vfs.FS, paths Paths, ss fileScans) (f *journalFile, err error) {
 	f = &journalFile{fs: fsys, paths: paths, needsRewrite: !ss.identicalAndClean()}
 	if f.needsRewrite {
@@ -39,8 +41,8 @@ func openJournalFile(fsys vfs.FS, paths Paths, ss fileScans) (f *journalFile, er
 	return f, err
 }
 
-// rewriteIfNeeded makes the file fit for append: not stale, and not long and mostly resolved. writes returns
-// what a new file has to hold.
+// rewriteIfNeeded rewrites the file if it needs a rewrite, or if it is large and consists mostly of
+// resolved writes. The writes function returns the writes that a new file must contain.
 func (f *journalFile) rewriteIfNeeded(writes func() []catalog.Write) error {
 	oversized := f.writeOffset > minCompactionSize && f.writeOffset > 4*f.initialSize
 	if f.stopErr != nil || !f.needsRewrite && !oversized {
@@ -48,13 +50,13 @@ func (f *journalFile) rewriteIfNeeded(writes func() []catalog.Write) error {
 	}
 	err := f.rewrite(writes())
 	if vfs.IsDiskFull(err) && !f.needsRewrite {
-		return nil // the old file may have room for one more
+		return nil // the old file may have space for one more batch
 	}
 	return wrapDiskFull(err)
 }
 
-// rewrite replaces the file by a new one. Until that is complete the old one stands;
-// where the disk fails otherwise than by being full, the journal stops.
+// rewrite replaces the file with a new one that contains only ws. The old file stays valid until
+// the new one is complete. Any disk error other than a full disk stops the journal.
 func (f *journalFile) rewrite(ws []catalog.Write) error {
 	n := &journalFile{fs: f.fs, paths: f.paths.tempPaths(), writeOffset: blockSize}
 	err := n.createWithWrites(ws)
@@ -63,17 +65,17 @@ func (f *journalFile) rewrite(ws []catalog.Write) error {
 	}
 	if err != nil {
 		n.close()
-		n.paths.Remove(f.fs) // litter at worst
+		n.paths.Remove(f.fs) // a failure only leaves temporary files behind
 		return f.handleWriteError(err)
 	}
-	f.close() // nothing in it is needed
+	f.close() // the old contents are not needed
 	n.paths, n.initialSize = f.paths, n.writeOffset
 	*f = *n
 	f.writeSeal(ws)
 	return f.stopErr
 }
 
-// createWithWrites makes the file, with the writes in batches of a bearable size, synced.
+// createWithWrites creates the file, writes ws to it in batches of moderate size, and syncs it.
 func (f *journalFile) createWithWrites(ws []catalog.Write) error {
 	if err := f.create(); err != nil {
 		return err
@@ -81,7 +83,7 @@ func (f *journalFile) createWithWrites(ws []catalog.Write) error {
 	var records []record
 	size := 0
 	for i, w := range ws {
-		b, err := wire.Marshal(w) // EncodeWrite might refuse what an older version accepted
+		b, err := wire.Marshal(w) // EncodeWrite might reject what an older version accepted
 		if err != nil {
 			return err
 		}
@@ -97,6 +99,7 @@ func (f *journalFile) createWithWrites(ws []catalog.Write) error {
 	return f.sync()
 }
 
+// create creates the copies with a new random generation and writes their header.
 func (f *journalFile) create() error {
 	var id [8]byte
 	rand.Read(id[:])
@@ -109,7 +112,7 @@ func (f *journalFile) create() error {
 	return f.copies.WriteAllAt(padToBlock(appendFileHeader(nil, f.generation)), 0)
 }
 
-// writeRecords writes a batch, not yet synced.
+// writeRecords writes records as one batch. It does not sync.
 func (f *journalFile) writeRecords(records []record) error {
 	if f.stopErr != nil {
 		return f.stopErr
@@ -121,7 +124,9 @@ func (f *journalFile) writeRecords(records []record) error {
 	return f.writeBatch(appendBatch(nil, t))
 }
 
-// writeSeal says behind writes that they are synced. They are so without it: a disk that fails here refuses the next ones.
+// writeSeal appends a seal, which records that the writes ws are synced. Errors are ignored,
+// because the writes are durable without the seal. A disk that fails here will reject the next
+// writes.
 func (f *journalFile) writeSeal(ws []catalog.Write) {
 	// mutant: a journal without seals
 	if len(ws) > 0 {
@@ -129,7 +134,7 @@ func (f *journalFile) writeSeal(ws []catalog.Write) {
 	}
 }
 
-// writeBatch writes the next batch.
+// writeBatch pads an encoded batch to whole blocks and writes it as the next batch.
 func (f *journalFile) writeBatch(b []byte) error {
 	if err := f.writeAtEnd(padToBlock(b)); err != nil {
 		return f.handleWriteError(err)
@@ -138,7 +143,8 @@ func (f *journalFile) writeBatch(b []byte) error {
 	return nil
 }
 
-// writeAtEnd writes b at the end, with zeros behind it when there are none ahead.
+// writeAtEnd writes b at writeOffset. If b extends past the zeros that were written ahead, it also
+// writes more zeros after b.
 func (f *journalFile) writeAtEnd(b []byte) error {
 	end := f.writeOffset + int64(len(b))
 	if end > f.zeroedEnd {
@@ -146,7 +152,7 @@ func (f *journalFile) writeAtEnd(b []byte) error {
 		if err == nil {
 			f.writeOffset, f.zeroedEnd = end, end+zeroAheadSize
 		}
-		if !vfs.IsDiskFull(err) { // full with zeros may not be full without
+		if !vfs.IsDiskFull(err) { // on a full disk, b may still fit without the zeros
 			return err
 		}
 	}
@@ -157,7 +163,7 @@ func (f *journalFile) writeAtEnd(b []byte) error {
 	return err
 }
 
-// sync makes every batch durable, in all copies.
+// sync makes every batch durable in all copies.
 func (f *journalFile) sync() error { return f.syncCopies(f.copies) }
 
 func (f *journalFile) syncCopies(cs fileCopies) error {
@@ -172,8 +178,9 @@ func (f *journalFile) syncCopies(cs fileCopies) error {
 	return nil
 }
 
-// handleWriteError judges the error of a write. A full disk may have room again; what was
-// written in part is cut off, lest it be read one day. After any other error nothing is known.
+// handleWriteError handles a failed write and returns the error for the caller. A full disk may
+// have free space again later, so the journal stays usable. The partial write is truncated so that
+// it can never be read. Any other error leaves the file in an unknown state and stops the journal.
 func (f *journalFile) handleWriteError(err error) error {
 	if !vfs.IsDiskFull(err) {
 		return f.stop(err)
@@ -187,6 +194,7 @@ func (f *journalFile) handleWriteError(err error) error {
 	return wrapDiskFull(err)
 }
 
+// stop makes all later writes fail with [ErrStopped], and returns that error.
 func (f *journalFile) stop(err error) error {
 	f.stopErr = fmt.Errorf("%w: %w", ErrStopped, err)
 	return f.stopErr
@@ -194,6 +202,7 @@ func (f *journalFile) stop(err error) error {
 
 func (f *journalFile) close() error { return f.copies.Close() }
 
+// wrapDiskFull wraps err in [ErrDiskFull] if it reports a full disk.
 func wrapDiskFull(err error) error {
 	if vfs.IsDiskFull(err) && !errors.Is(err, ErrDiskFull) {
 		return fmt.Errorf("%w: %w", ErrDiskFull, err)

@@ -10,56 +10,67 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// The file is one head and then batches, each at a multiple of block bytes and
-// filled up with zeros; numbers are big-endian:
+// A journal file consists of a header followed by batches. Each starts at a multiple of blockSize
+// and is padded with zeros. Integers are big-endian, and sizes are in bytes:
 //
-//	head:   magic (16 bytes), generation (8, random), CRC-32C (4)
-//	batch:  generation (8), number (8), synced (8), length of records (4), records, CRC-32C of all before (4)
+//	header: magic (16), generation (8, random), CRC-32C (4)
+//	batch:  generation (8), number (8), synced (8), length of records (4), records,
+//	        CRC-32C of the preceding fields (4)
 //	record: kind (1), length (4), body
 //
-// Batches are numbered from 0. Each states how many were known to be synced before
-// it was written. So the first bad batch is damage when any later one says that it was
-// synced, and a torn end otherwise. A block that was synced is never written again: a power cut
-// may leave nonsense in one that is being written. What lies behind a torn end could one day look like a
-// good batch; therefore the next write goes to a new file, of another generation.
+// Batches are numbered from 0. Each batch states how many batches were known to be synced before it
+// was written. The first unreadable batch is therefore corruption if any later batch says that it
+// was synced, and a torn write otherwise.
 //
-// So that the last writes have a later batch, too, a seal follows their sync: a batch without records, for which
-// nobody waits. In the place of its zeros stand receipts, framed like a batch; a release of level 1 does not look there.
+// A block that has been synced is never written again, because a power cut may leave garbage in a
+// block that is being written. Data after a torn write could later be mistaken for a valid batch,
+// so the next write goes to a new file with a different generation.
 //
-// Zeros are written ahead, so that a sync has data to write and no new size.
+// The most recent writes also need a later batch that proves that they were synced. Their sync is
+// therefore followed by a seal, which is a batch without records that no caller waits for. The
+// padding of a seal holds receipts, which are framed like a batch. Releases of format level 1 do
+// not read the padding.
+//
+// The file is extended with zeros ahead of time, so that a sync has to write only data and not a
+// new file size.
 const (
 	fileMagic       = "redhen journal 1"
 	blockSize       = 4096
-	sectorSize      = 512 // a power cut or a full disk leaves no part of one
+	sectorSize      = 512 // a power cut or full disk leaves no partial sector
 	zeroAheadSize   = 16 * blockSize
 	fileHeaderSize  = len(fileMagic) + 8 + 4
 	batchHeaderSize = 8 + 8 + 8 + 4
 
-	// maxBatchBytes is the most bytes of records in a batch that is read.
+	// maxBatchBytes is the maximum total size of the records in one batch. Larger batches are not
+	// read.
 	maxBatchBytes = 64 << 20
-	// rewriteBatchBytes is about how many bytes of records go into one batch of a new file.
+	// rewriteBatchBytes is the approximate size of the records in each batch when the file is
+	// rewritten.
 	rewriteBatchBytes = 256 << 10
-	// minCompactionSize is how long a file is before it is looked at for what is resolved, in bytes.
+	// minCompactionSize is the file size in bytes above which the journal considers rewriting the
+	// file without its resolved writes.
 	minCompactionSize = 1 << 20
 )
 
 const (
 	recordKindWrite    byte = 1
 	recordKindResolved byte = 2
-	recordKindReceipt  byte = 3 // only behind a seal
+	recordKindReceipt  byte = 3 // appears only after a seal
 )
 
+// record is one item in a batch: a write, the ID of a resolved write, or a receipt.
 type record struct {
 	kind byte
 	body []byte
 }
 
-// batch is one batch, decoded.
+// batch is a decoded batch. Its records are still encoded.
 type batch struct {
 	generation, number, syncedBatches uint64
 	records                           []byte
 }
 
+// paddedSize returns the size of the encoded batch in bytes, rounded up to whole blocks.
 func (b *batch) paddedSize() int64 {
 	return (int64(batchHeaderSize+len(b.records)+4) + blockSize - 1) / blockSize * blockSize
 }
@@ -68,7 +79,7 @@ func appendFileHeader(b []byte, generation uint64) []byte {
 	return appendCRC(binary.BigEndian.AppendUint64(append(b, fileMagic...), generation), 0)
 }
 
-// parseFileHeader reads the first block.
+// parseFileHeader parses the first block of a file. ok is false if the header is invalid.
 func parseFileHeader(b []byte) (generation uint64, ok bool) {
 	generation = binary.BigEndian.Uint64(b[len(fileMagic):])
 	return generation, bytes.Equal(b[:fileHeaderSize], appendFileHeader(nil, generation))
@@ -83,7 +94,7 @@ func appendBatch(b []byte, t batch) []byte {
 	return appendCRC(append(b, t.records...), start)
 }
 
-// parseBatch reads exactly what appendBatch wrote; nil when it is bad.
+// parseBatch parses exactly the bytes that appendBatch wrote. It returns nil if they are invalid.
 func parseBatch(b []byte) *batch {
 	if len(b) < batchHeaderSize+4 || int(binary.BigEndian.Uint32(b[24:])) != len(b)-batchHeaderSize-4 {
 		return nil
@@ -103,7 +114,7 @@ func appendRecords(b []byte, records []record) []byte {
 	return b
 }
 
-// forEachRecord visits the records of a batch.
+// forEachRecord calls visit for each record in the encoded records of a batch.
 func forEachRecord(b []byte, visit func(record) error) error {
 	for len(b) > 0 {
 		if len(b) < 5 || int64(binary.BigEndian.Uint32(b[1:])) > int64(len(b)-5) {

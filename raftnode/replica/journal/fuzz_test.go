@@ -10,8 +10,8 @@ import (
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
-// FuzzOpen reads files that anybody may have written: opening ends with a
-// journal or with ErrDamaged, and what opens can be appended to.
+// FuzzOpen opens files with arbitrary contents. Open must return either a journal or [ErrDamaged],
+// and a journal that opens must accept appends.
 func FuzzOpen(f *testing.F) {
 	good := padToBlock(appendFileHeader(nil, 9))
 	f.Add(good, false)
@@ -19,7 +19,7 @@ func FuzzOpen(f *testing.F) {
 	f.Add(append(good, padToBlock(appendBatch(nil, batch{9, 0, 0, body}))...), true)
 	f.Add(append(good, padToBlock(appendBatch(nil, batch{9, 1, 1, nil}))...), true)
 	f.Fuzz(func(t *testing.T, b []byte, fixChecksums bool) {
-		if fixChecksums && len(b) >= blockSize+batchHeaderSize+4 { // get past the checksums
+		if fixChecksums && len(b) >= blockSize+batchHeaderSize+4 { // make the checksums valid
 			copy(b, appendFileHeader(nil, 9))
 			binary.BigEndian.PutUint64(b[blockSize:], 9)
 			n := min(int(binary.BigEndian.Uint32(b[blockSize+24:])), len(b)-blockSize-batchHeaderSize-4)

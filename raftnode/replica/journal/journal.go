@@ -1,4 +1,6 @@
-// Package journal keeps the writes that a box has accepted for a space until raft has settled them.
+// Package journal implements a write-ahead log for the writes that a box has accepted for a space
+// (a replicated tree of files). A write stays in the journal until it is resolved, which means that
+// the box knows its result from raft.
 package journal
 
 import (
@@ -16,58 +18,66 @@ import (
 )
 
 var (
-	// ErrDamaged says that a part that was once confirmed can be read in no
-	// copy. The files are left as they are, for the caller to keep aside.
+	// ErrDamaged means that data that was once confirmed as durable is unreadable in every copy.
+	// The files are left unchanged so that the caller can quarantine them.
 	ErrDamaged = errors.New("journal is damaged")
-	// ErrDiskFull says that the disk is full: the write was not accepted. What was accepted before is unharmed.
+	// ErrDiskFull means that a write was not accepted because the disk is full. Earlier writes are
+	// unaffected.
 	ErrDiskFull = errors.New("disk is full")
-	// ErrStopped says that the disk failed or did not confirm what was written.
-	// Nothing more is accepted until the journal is opened anew.
+	// ErrStopped means that a disk write or sync failed. The journal accepts no more writes until
+	// it is reopened.
 	ErrStopped = errors.New("journal is stopped")
-	// ErrClosed says that the journal was closed.
+	// ErrClosed means that the journal has been closed.
 	ErrClosed = errors.New("journal is closed")
 )
 
-// Journal is the journal of one space. All methods are safe for concurrent use.
-// Two must not have the same file open.
+// Journal is the journal of one space. All methods are safe for concurrent use. Two Journals must
+// not have the same file open.
 //
-// A write stands in the file from Append to Resolve. A crash may undo a Resolve,
-// never an Append: a write that comes back is offered again, and its ID makes that harmless.
+// A write is stored in the file from [Journal.Append] until [Journal.Resolve]. A crash may undo a
+// Resolve, but never an Append. A write that reappears is proposed again, which is harmless because
+// its ID deduplicates it.
 type Journal struct {
 	repaired bool
 
-	// fileLock holds one token: who takes it may write to the file, and owns what
-	// follows. It is taken before mu. (A mutex would do, but hide waiting from synctest.)
+	// fileLock is a semaphore with one slot. Its holder may write to the file and owns the two
+	// fields below. It is acquired before mu. A mutex would also work, but synctest cannot see that
+	// a goroutine is blocked on a mutex.
 	fileLock chan struct{}
 	file     *journalFile
 	closed   bool
 
-	mu                 sync.Mutex   // guards what follows
-	nextGroup          *commitGroup // what the next commit writes; nil when nothing waits
-	nextPosition       uint64       // place of the next write
+	mu                 sync.Mutex   // guards the fields below
+	nextGroup          *commitGroup // what the next commit writes; nil if nothing waits
+	nextPosition       uint64       // position of the next write
 	positionByID       map[catalog.WriteID]uint64
-	writes             map[uint64]catalog.Write // by place; Invariant: all are on disk
-	unrecordedResolved []catalog.WriteID        // not yet said in the file
+	writes             map[uint64]catalog.Write // by position; invariant: all are on disk
+	unrecordedResolved []catalog.WriteID        // resolved, but not yet recorded in the file
 }
 
-// commitGroup is the writes of callers who wait for the same commit.
+// commitGroup collects the writes of concurrent callers that share one disk write and sync (group
+// commit).
 type commitGroup struct {
 	writes        []catalog.Write
 	encodedWrites [][]byte
-	done          bool // err is final; guarded by turn
+	done          bool // err is final; guarded by fileLock
 	err           error
 }
 
-// maxDeferredResolves is how many settled writes may wait for the next Append to be told
-// to the file, while others are not settled.
+// maxDeferredResolves is the number of resolved writes at which [Journal.Resolve] records them in
+// the file itself. Fewer than that wait for the next [Journal.Append], as long as other writes are
+// still unresolved.
 const maxDeferredResolves = 64
 
 func newJournal() *Journal {
 	return &Journal{fileLock: make(chan struct{}, 1), positionByID: map[catalog.WriteID]uint64{}, writes: map[uint64]catalog.Write{}}
 }
 
-// Open opens a journal, or makes an empty one, with its directories; slog.Default when logger is nil. What one copy
-// lacks it gets from the others; ErrDamaged when none has it. A full disk does not keep it from opening.
+// Open opens a journal, or creates an empty one along with its directories. If logger is nil,
+// [slog.Default] is used.
+//
+// Data that is missing from one copy is restored from the others. Open returns [ErrDamaged] if no
+// copy has it. A full disk does not prevent the journal from opening.
 func Open(fsys vfs.FS, paths Paths, logger *slog.Logger) (*Journal, error) {
 	j := newJournal()
 	if err := j.loadFromDisk(fsys, paths, cmp.Or(logger, slog.Default())); err != nil {
@@ -79,6 +89,7 @@ func Open(fsys vfs.FS, paths Paths, logger *slog.Logger) (*Journal, error) {
 	return j, nil
 }
 
+// loadFromDisk scans all copies, loads the unresolved writes, and opens the file.
 func (j *Journal) loadFromDisk(fsys vfs.FS, paths Paths, logger *slog.Logger) error {
 	for _, p := range paths {
 		if err := fsys.MkdirAll(path.Dir(p)); err != nil {
@@ -103,10 +114,11 @@ func (j *Journal) loadFromDisk(fsys vfs.FS, paths Paths, logger *slog.Logger) er
 	return err
 }
 
-// WasRepaired reports whether Open found damage that cost nothing. What a power cut leaves is none.
+// WasRepaired reports whether [Open] found damage that it could repair without losing data. The
+// normal effects of a power cut do not count as damage.
 func (j *Journal) WasRepaired() bool { return j.repaired }
 
-// syncAfterOpen makes durable what a killed program may have left unsynced.
+// syncAfterOpen syncs any data that a killed process may have left unsynced.
 func (j *Journal) syncAfterOpen() error {
 	if err := j.file.rewriteIfNeeded(j.Pending); err != nil {
 		return err
@@ -114,7 +126,8 @@ func (j *Journal) syncAfterOpen() error {
 	return j.file.sync()
 }
 
-// replayRecord takes in one record of the file, and returns the write that it is about.
+// replayRecord applies one record from the file to the journal's memory, and returns the ID of the
+// write that the record refers to.
 func (j *Journal) replayRecord(r record) (none catalog.WriteID, _ error) {
 	switch r.kind {
 	case recordKindWrite:
@@ -135,7 +148,7 @@ func (j *Journal) replayRecord(r record) (none catalog.WriteID, _ error) {
 	return none, fmt.Errorf("%w: record of kind %d", ErrDamaged, r.kind)
 }
 
-// add takes a write that is on disk. One that is there already keeps its place.
+// add adds a write that is already on disk. A write that is already present keeps its position.
 func (j *Journal) add(w catalog.Write) {
 	if _, ok := j.positionByID[w.ID]; ok {
 		return
@@ -144,7 +157,7 @@ func (j *Journal) add(w catalog.Write) {
 	j.nextPosition++
 }
 
-// remove reports whether the write was there.
+// remove removes a write from memory and reports whether it was present.
 func (j *Journal) remove(id catalog.WriteID) bool {
 	position, ok := j.positionByID[id]
 	if ok {
@@ -154,8 +167,9 @@ func (j *Journal) remove(id catalog.WriteID) bool {
 	return ok
 }
 
-// Append accepts the writes, all or none, in their order; on return they are on disk. Concurrent
-// callers share the syncs. A write that is in the journal already stays where it is.
+// Append adds the writes in order, either all or none of them. They are on disk when Append
+// returns. Concurrent callers share syncs. A write that is already in the journal keeps its
+// position.
 func (j *Journal) Append(ws ...catalog.Write) error {
 	if len(ws) == 0 {
 		return nil
@@ -181,7 +195,7 @@ func (j *Journal) Append(ws ...catalog.Write) error {
 
 func (j *Journal) unlockFile() { <-j.fileLock }
 
-// joinNextGroup adds to the group that the next commit writes.
+// joinNextGroup adds writes to the group that the next commit will write, and returns that group.
 func (j *Journal) joinNextGroup(ws []catalog.Write, bodies [][]byte) *commitGroup {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -194,10 +208,10 @@ func (j *Journal) joinNextGroup(ws []catalog.Write, bodies [][]byte) *commitGrou
 	return g
 }
 
-// commit writes the gathered group, which is g. Callers hold turn.
+// commit writes and syncs g, which must be nextGroup. The caller must hold fileLock.
 func (j *Journal) commit(g *commitGroup) {
 	j.mu.Lock()
-	j.nextGroup = nil // who comes now waits for the next commit
+	j.nextGroup = nil // later callers wait for the next commit
 	resolved := j.unrecordedResolved
 	j.mu.Unlock()
 
@@ -214,7 +228,8 @@ func (j *Journal) commit(g *commitGroup) {
 	}
 }
 
-// writeAndSync writes and syncs. Callers hold turn.
+// writeAndSync writes the IDs of resolved writes and the encoded new writes as one batch, and syncs
+// it. The caller must hold fileLock.
 func (j *Journal) writeAndSync(resolved []catalog.WriteID, bodies [][]byte) error {
 	if j.closed {
 		return ErrClosed
@@ -239,8 +254,8 @@ func buildRecords(resolved []catalog.WriteID, bodies [][]byte) []record {
 	return records
 }
 
-// Resolve forgets writes that are settled; IDs that are not in the journal do not
-// matter. It does not wait for the disk. An error means that a later start may bring them back.
+// Resolve removes writes whose result is known. IDs that are not in the journal are ignored.
+// Resolve does not wait for a sync. An error means that the writes may reappear at a later start.
 func (j *Journal) Resolve(ids ...catalog.WriteID) error {
 	j.mu.Lock()
 	for _, id := range ids {
@@ -256,7 +271,7 @@ func (j *Journal) Resolve(ids ...catalog.WriteID) error {
 	select {
 	case j.fileLock <- struct{}{}:
 		defer j.unlockFile()
-	default: // the next Append tells it, or Close
+	default: // the next Append or Close records them
 		return nil
 	}
 	if err := j.recordResolved(); err != nil {
@@ -265,7 +280,7 @@ func (j *Journal) Resolve(ids ...catalog.WriteID) error {
 	return nil
 }
 
-// Sync has no later start bring back a write that is resolved.
+// Sync ensures that no resolved write reappears at a later start.
 func (j *Journal) Sync() error {
 	j.fileLock <- struct{}{}
 	defer j.unlockFile()
@@ -285,7 +300,8 @@ func (j *Journal) Sync() error {
 	return nil
 }
 
-// recordResolved writes what is resolved, without a sync. Callers hold turn.
+// recordResolved records the resolved writes in the file, without syncing. The caller must hold
+// fileLock.
 func (j *Journal) recordResolved() error {
 	if j.closed {
 		return ErrClosed
@@ -294,7 +310,7 @@ func (j *Journal) recordResolved() error {
 	resolved := j.unrecordedResolved
 	j.mu.Unlock()
 	if len(resolved) == 0 || j.file.needsRewrite {
-		return nil // a new file will be without them
+		return nil // the rewritten file will not contain them
 	}
 	if err := j.file.writeRecords(buildRecords(resolved, nil)); err != nil {
 		return err
@@ -305,7 +321,7 @@ func (j *Journal) recordResolved() error {
 	return nil
 }
 
-// Pending returns the writes that are not resolved, in the order of Append.
+// Pending returns the unresolved writes in the order in which they were appended.
 func (j *Journal) Pending() []catalog.Write {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -316,14 +332,14 @@ func (j *Journal) Pending() []catalog.Write {
 	return ws
 }
 
-// Len returns how many writes are not resolved.
+// Len returns the number of unresolved writes.
 func (j *Journal) Len() int {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return len(j.writes)
 }
 
-// Close writes what was resolved and closes the file. Close again does nothing.
+// Close records the resolved writes and closes the file. Further calls do nothing.
 func (j *Journal) Close() error {
 	j.fileLock <- struct{}{}
 	defer j.unlockFile()
@@ -335,7 +351,7 @@ func (j *Journal) Close() error {
 		err = j.file.sync()
 	}
 	if errors.Is(err, ErrDiskFull) || errors.Is(err, ErrStopped) {
-		err = nil // only resolves are untold, and those may come back
+		err = nil // only resolutions are lost, and such writes may safely reappear
 	}
 	j.closed = true
 	return cmp.Or(err, j.file.close())

@@ -18,12 +18,12 @@ import (
 
 const testJournalPath = "journal/space.db"
 
-// testCopyPaths names the copies of a journal.
+// testCopyPaths returns the paths of three copies of a journal, given the path of the first.
 func testCopyPaths(first string) Paths {
 	return Paths{first, first + "-between", filepath.Join(filepath.Dir(first)+"-copies", "space")}
 }
 
-// testWrite is the n-th write of a test.
+// testWrite returns a test write with sequence number n.
 func testWrite(n uint64) catalog.Write {
 	return catalog.Write{
 		ID: catalog.WriteID{Box: "box", Incarnation: 7, Seq: n}, Time: int64(n),
@@ -55,7 +55,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// pendingSeqs returns the sequence numbers, and checks that the writes are whole.
+// pendingSeqs returns the sequence numbers of the pending writes, and checks that the writes are
+// intact.
 func pendingSeqs(t *testing.T, j *Journal) []uint64 {
 	t.Helper()
 	ns := []uint64{}
@@ -89,7 +90,7 @@ func TestJournal_KeepsWritesInOrderUntilResolved(t *testing.T) {
 	must(t, j.Append(testWrites(4)...))
 	checkPending(t, j, 5, 3, 4)
 	must(t, j.Resolve(testWriteID(3), testWriteID(99)))
-	must(t, j.Append(testWrites(1, 5)...)) // 5 keeps its place
+	must(t, j.Append(testWrites(1, 5)...)) // write 5 keeps its position
 	checkPending(t, j, 5, 4, 1)
 
 	again := openTestJournal(t, vfs.OS{}, path) // as after kill -9
@@ -120,12 +121,13 @@ func TestJournal_CloseAndReopenOnRealDisk(t *testing.T) {
 	checkPending(t, j, 1)
 }
 
-// A write that was resolved may be accepted anew: then it is pending again.
+// TestAppend_AcceptsResolvedWriteAgain checks that a resolved write becomes pending again when it
+// is appended a second time.
 func TestAppend_AcceptsResolvedWriteAgain(t *testing.T) {
 	d := vfstest.New(1)
 	j := openTestJournal(t, d, testJournalPath)
 	must(t, j.Append(testWrites(1, 2)...))
-	must(t, j.Resolve(testWriteID(1))) // not said in the file yet
+	must(t, j.Resolve(testWriteID(1))) // not yet recorded in the file
 	must(t, j.Append(testWrites(1)...))
 	checkPending(t, j, 2, 1)
 	must(t, j.Close())
@@ -142,7 +144,7 @@ func TestAppend_RejectsInvalidWrite(t *testing.T) {
 	checkPending(t, j)
 }
 
-// blockingSyncFS lets a sync of a file wait, and counts.
+// blockingSyncFS is a file system that counts file syncs and can block them.
 type blockingSyncFS struct {
 	vfs.FS
 	release   chan struct{}
@@ -171,7 +173,8 @@ func (f blockingSyncFile) Sync() error {
 	return f.File.Sync()
 }
 
-// Whoever comes during a sync shares the next one; Resolve waits for none.
+// TestAppend_ConcurrentCallsShareSync checks that all appends that arrive during a sync share the
+// next sync, and that Resolve does not wait for a sync.
 func TestAppend_ConcurrentCallsShareSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &blockingSyncFS{FS: vfstest.New(1)}
@@ -205,7 +208,8 @@ func TestAppend_ConcurrentCallsShareSync(t *testing.T) {
 	})
 }
 
-// One small write is two blocks in each copy, and two syncs; and a file whose writes are settled stays small.
+// TestJournal_FileStaysSmall checks that one small write costs two blocks per copy and two syncs,
+// and that the file stays small when its writes are resolved.
 func TestJournal_FileStaysSmall(t *testing.T) {
 	d := vfstest.New(1)
 	j := openTestJournal(t, d, testJournalPath)
@@ -257,7 +261,7 @@ func TestOpen_ReadsLargeJournal(t *testing.T) {
 	must(t, j.Close())
 	j = openTestJournal(t, d, testJournalPath)
 	checkPending(t, j, want...)
-	j.file.needsRewrite = true // as after a torn end: all go to a new file
+	j.file.needsRewrite = true // as after a torn write: forces a new file
 	must(t, j.Append(testWrites(9999)...))
 	checkPending(t, openTestJournal(t, d, testJournalPath), append(want, 9999)...)
 }

@@ -7,16 +7,18 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// receipt names a write that was synced, in another block than its own.
+// receipt identifies a write that was synced. It is stored in a different block from the write, so
+// that a write that is lost to corruption can still be reported by name.
 type receipt struct {
 	ID   catalog.WriteID `cbor:"1,keyasint"`
 	Name string          `cbor:"2,keyasint,omitempty"`
 }
 
-// sealSize is the length of a batch without records.
+// sealSize is the size in bytes of a seal, which is a batch without records.
 const sealSize = batchHeaderSize + 4
 
-// appendReceipts puts behind a seal as many receipts as its block takes, the last write's first.
+// appendReceipts appends receipts for ws to an encoded seal, starting with the last write. It
+// appends only as many as fit in the seal's block.
 func appendReceipts(seal []byte, ws []catalog.Write) []byte {
 	var records []byte
 	for i := len(ws) - 1; i >= 0; i-- {
@@ -33,7 +35,7 @@ func appendReceipts(seal []byte, ws []catalog.Write) []byte {
 	return appendBatch(seal, batch{records: records})
 }
 
-// parseReceipts reads what stands behind a seal; what cannot be read names nothing.
+// parseReceipts parses the receipts that follow a seal. It skips anything unreadable.
 func parseReceipts(b []byte) (rs []receipt) {
 	if len(b) < sealSize {
 		return nil

@@ -12,16 +12,18 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// SalvageResult is what the copies of a journal have together.
+// SalvageResult is the data that can be recovered from all copies of a journal together.
 type SalvageResult struct {
-	// Writes can be read, and are not known to be resolved; in the order of Append. One that was
-	// resolved in a part that cannot be read comes back: its ID makes that harmless.
+	// Writes are the readable writes that are not known to be resolved, in the order in which they
+	// were appended. A write reappears here if the record of its resolution is unreadable. That is
+	// harmless because its ID deduplicates it.
 	Writes []catalog.Write
-	// LostNames has a name for each write that is known to be lost, empty where it named nothing. There may be more.
+	// LostNames has one file name for each write that is known to be lost. The name is empty if the
+	// write had none. Further writes may have been lost without a trace.
 	LostNames []string
 }
 
-// Salvage returns what is left of a damaged journal; its files stay as they are.
+// Salvage returns what can be recovered from a damaged journal. It does not change the files.
 func Salvage(fsys vfs.FS, paths Paths) (SalvageResult, error) {
 	ss, err := scanAllCopies(fsys, paths)
 	if err == nil && !ss.anyExists() {
@@ -30,12 +32,13 @@ func Salvage(fsys vfs.FS, paths Paths) (SalvageResult, error) {
 	if err != nil {
 		return SalvageResult{}, fmt.Errorf("salvage journal: %w", err)
 	}
-	result, _ := ss.recoverWrites() // that it is damaged is known
+	result, _ := ss.recoverWrites() // the journal is already known to be damaged
 	return result, nil
 }
 
-// recoverWrites reads the copies together, and says ErrDamaged besides when all of them lack something that was synced.
-// Of two generations nobody knows the later: what waits in either waits.
+// recoverWrites combines the contents of all copies. Along with the result, it returns [ErrDamaged]
+// if some synced data is missing from every copy. If the copies belong to different generations, it
+// is unknown which is newer, so a write that is pending in any generation counts as pending.
 func (ss fileScans) recoverWrites() (result SalvageResult, damageErr error) {
 	merged := ss.mergeByGeneration()
 	if len(merged) == 0 && ss.anyExists() {
@@ -59,8 +62,9 @@ func (ss fileScans) recoverWrites() (result SalvageResult, damageErr error) {
 	return result, damageErr
 }
 
-// pendingWrites returns the writes that wait by one generation, and notes all that it has met. What lies behind a torn end
-// is left out; what lies behind damage is not.
+// pendingWrites returns the writes that are pending in one generation, and adds the ID of every
+// write that it encounters to seen. It ignores batches after a torn write, but includes batches
+// after corruption.
 func (s *fileScan) pendingWrites(seen map[catalog.WriteID]bool) (ws []catalog.Write, damageErr error) {
 	numbers := slices.Sorted(maps.Keys(s.batches))
 	switch n := s.contiguousBatches(); {
@@ -78,7 +82,7 @@ func (s *fileScan) pendingWrites(seen map[catalog.WriteID]bool) (ws []catalog.Wr
 		err := forEachRecord(s.batches[n], func(r record) error {
 			id, err := j.replayRecord(r)
 			seen[id], damageErr = true, cmp.Or(damageErr, err)
-			return nil // one that this version does not know hides no other
+			return nil // an unknown record must not hide the others
 		})
 		damageErr = cmp.Or(damageErr, err)
 	}

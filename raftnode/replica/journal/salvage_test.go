@@ -9,7 +9,8 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// What a disk damages costs what stood there, and nothing before or behind it.
+// TestSalvage_SkipsOnlyDamagedBlock checks that corruption loses only the data in the affected
+// block, and nothing before or after it.
 func TestSalvage_SkipsOnlyDamagedBlock(t *testing.T) {
 	for name, damage := range map[string]struct {
 		at   int64
@@ -19,7 +20,7 @@ func TestSalvage_SkipsOnlyDamagedBlock(t *testing.T) {
 		"head":              {0, []uint64{2, 3, 4}, nil},
 		"a batch":           {3 * blockSize, []uint64{3, 4}, []string{"ddd"}},
 		"a resolved write":  {blockSize, []uint64{2, 3, 4}, nil},
-		"what was resolved": {7 * blockSize, []uint64{1, 2, 3}, []string{"ddddd"}}, // with the last write, in one batch
+		"what was resolved": {7 * blockSize, []uint64{1, 2, 3}, []string{"ddddd"}}, // in the same batch as the last write
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "space.db")

@@ -14,21 +14,21 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// fileScan is all that can be read of one copy.
+// fileScan holds everything that could be read from one copy of a journal.
 type fileScan struct {
 	exists                 bool
-	hasHeader              bool // its head can be read
+	hasHeader              bool // the file header is readable
 	generation             uint64
-	batches                map[uint64][]byte // their records, by number
-	syncedBatches          uint64            // batches of which a later one says so
+	batches                map[uint64][]byte // encoded records, by batch number
+	syncedBatches          uint64            // number of batches that a later batch reports as synced
 	receipts               []receipt
 	lastBatchEnd, fileSize int64
-	irregular              bool  // it is not just batches in their order, and then zeros
-	truncated              bool  // it ends within a sector, and not in the zeros ahead
-	readErr                error // the disk did not give a part
+	irregular              bool  // the file is not just consecutive batches followed by zeros
+	truncated              bool  // the file ends mid-sector, and not in the zeros written ahead
+	readErr                error // I/O error that made part of the file unreadable
 }
 
-// scanFile finds every good batch of a file, wherever it stands.
+// scanFile finds every valid batch in a file, at any block offset.
 func scanFile(fsys vfs.FS, path string) (*fileScan, error) {
 	s := &fileScan{batches: map[uint64][]byte{}, lastBatchEnd: blockSize}
 	f, err := fsys.OpenFile(path, os.O_RDONLY)
@@ -55,7 +55,7 @@ func scanFile(fsys vfs.FS, path string) (*fileScan, error) {
 	return s, nil
 }
 
-// readOrZeros returns n bytes, with zeros for those that are not to be had.
+// readOrZeros returns n bytes from offset at. Bytes that cannot be read are returned as zeros.
 func (s *fileScan) readOrZeros(f vfs.File, at, n int64) []byte {
 	b := make([]byte, n)
 	if _, err := f.ReadAt(b, at); err != nil && !errors.Is(err, io.EOF) {
@@ -64,7 +64,8 @@ func (s *fileScan) readOrZeros(f vfs.File, at, n int64) []byte {
 	return b
 }
 
-// scanBatchAt takes in what begins at an offset, and returns its length.
+// scanBatchAt records the batch that starts at offset at, if there is one. It returns the number of
+// bytes to advance.
 func (s *fileScan) scanBatchAt(f vfs.File, at int64) int64 {
 	first := s.readOrZeros(f, at, blockSize)
 	generation, n := binary.BigEndian.Uint64(first), int64(binary.BigEndian.Uint32(first[24:]))
@@ -84,10 +85,11 @@ func (s *fileScan) scanBatchAt(f vfs.File, at int64) int64 {
 	return b.paddedSize()
 }
 
-// hasGeneration reports whether its generation is: that stands in the head, and in every batch.
+// hasGeneration reports whether the generation of the copy is known. The generation is stored in
+// the header and in every batch.
 func (s *fileScan) hasGeneration() bool { return s.hasHeader || len(s.batches) > 0 }
 
-// contiguousBatches returns how many batches there are before the first that is missing.
+// contiguousBatches returns the number of batches before the first missing one.
 func (s *fileScan) contiguousBatches() (n uint64) {
 	for ; ; n++ {
 		if _, ok := s.batches[n]; !ok {
@@ -96,7 +98,7 @@ func (s *fileScan) contiguousBatches() (n uint64) {
 	}
 }
 
-// fileScans are those of all copies, in their order.
+// fileScans holds the scans of all copies, in the order of [Paths].
 type fileScans []*fileScan
 
 func scanAllCopies(fsys vfs.FS, paths Paths) (ss fileScans, err error) {
@@ -114,14 +116,15 @@ func (ss fileScans) anyExists() bool {
 	return slices.ContainsFunc(ss, func(s *fileScan) bool { return s.exists })
 }
 
-// identicalAndClean reports whether all copies say the same, and can be appended to.
+// identicalAndClean reports whether all copies have the same contents and are safe to append to.
 func (ss fileScans) identicalAndClean() bool {
 	return !slices.ContainsFunc(ss, func(s *fileScan) bool {
 		return !s.hasHeader || s.irregular || s.truncated || s.generation != ss[0].generation || !maps.EqualFunc(s.batches, ss[0].batches, bytes.Equal)
 	})
 }
 
-// mergeByGeneration returns one scan for each generation, with every batch that one of its copies has.
+// mergeByGeneration returns one scan per generation. Each contains every batch that is found in any
+// copy of that generation.
 func (ss fileScans) mergeByGeneration() (all fileScans) {
 	for _, s := range ss {
 		if !s.hasGeneration() {
@@ -146,8 +149,9 @@ func (ss fileScans) mergeByGeneration() (all fileScans) {
 	return all
 }
 
-// hasDamagedCopy reports whether a copy lacks what no power cut takes. A later one that is missing or behind
-// is not: a release that knows the first alone may have run.
+// hasDamagedCopy reports whether a copy lacks data that a power cut could not have removed. A copy
+// other than the first may be missing or out of date without counting as damaged, because a release
+// that knows only the first copy may have run.
 func (ss fileScans) hasDamagedCopy() bool {
 	first, last := ss[0], ss[len(ss)-1]
 	return slices.ContainsFunc(ss, func(s *fileScan) bool {

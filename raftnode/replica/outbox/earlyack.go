@@ -6,12 +6,16 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// A write that is answered before it is decided is promised: what it makes stays in sight, whatever
-// the log puts in front of it. While the box runs it knows whom it answered. The journal is written before
-// the answer, and so says it of every write that would get a yes.
+// A write may be acknowledged to its caller before raft has committed it. Whatever such a write
+// creates must stay visible, no matter which other writes precede it in the raft log. A running box
+// knows which writes it has acknowledged. The journal is written before the acknowledgment, so it
+// marks every write as acknowledged that is expected to succeed.
 
-// ForProposal returns the write in the format of a level, with its promise. While the space is apart, a move or a removal
-// counts as promised at once: its yes is about to be given, and no second offer mends what the first has done.
+// ForProposal returns the write as it should be proposed: in the given format level, and with its
+// early acknowledgment flag.
+//
+// While the space is partitioned, a move or a removal is flagged as acknowledged at once. Its
+// acknowledgment is imminent, and a second proposal could not undo the effect of the first.
 func (p *PendingWrite) ForProposal(level uint64, partitioned bool) catalog.Write {
 	p.outbox.mu.Lock()
 	defer p.outbox.mu.Unlock()
@@ -22,7 +26,8 @@ func (p *PendingWrite) ForProposal(level uint64, partitioned bool) catalog.Write
 	return w.ForLevel(level)
 }
 
-// atLevel is called with Outbox.mu held.
+// atLevel returns the write in the given format level, with its early acknowledgment flag. The
+// caller must hold Outbox.mu.
 func (p *PendingWrite) atLevel(level uint64) catalog.Write {
 	w := p.Write
 	// mutant: forget what was promised
@@ -30,7 +35,9 @@ func (p *PendingWrite) atLevel(level uint64) catalog.Write {
 	return w.ForLevel(level)
 }
 
-// PredictedRefusal returns what the write must be answered with because the journal has not promised it; else zero.
+// PredictedRefusal returns the refusal that the caller must receive because the journal did not
+// record the write as acknowledged. It returns zero if there is no such refusal, or if raft has
+// already decided the write.
 func (p *PendingWrite) PredictedRefusal() catalog.Status {
 	p.outbox.mu.Lock()
 	defer p.outbox.mu.Unlock()
@@ -40,7 +47,8 @@ func (p *PendingWrite) PredictedRefusal() catalog.Status {
 	return p.predictedRefusal
 }
 
-// MarkAcked notes that the write is answered with yes. It is false when raft has refused it meanwhile.
+// MarkAcked records that the write is being acknowledged to its caller. It returns false if raft
+// has refused the write in the meantime.
 func (p *PendingWrite) MarkAcked() bool {
 	p.outbox.mu.Lock()
 	defer p.outbox.mu.Unlock()
@@ -48,8 +56,10 @@ func (p *PendingWrite) MarkAcked() bool {
 	return p.acked
 }
 
-// AcceptOutcome reports whether an outcome is the last word on the write, and then notes it. A refusal is not, for one that
-// was promised while it stood in a log already: offered again with its promise, it is put beside its rival.
+// AcceptOutcome reports whether status is the final outcome of the write, and records it if so. A
+// refusal is not final for a write that was acknowledged when it was already in a raft log. Such a
+// write is proposed again with its early acknowledgment flag, and is then stored as a conflict
+// copy.
 func (p *PendingWrite) AcceptOutcome(status catalog.Status) bool {
 	level := p.outbox.space.Level()
 	p.outbox.mu.Lock()
@@ -61,7 +71,8 @@ func (p *PendingWrite) AcceptOutcome(status catalog.Status) bool {
 	return true
 }
 
-// prepareForJournal returns writes as the journal keeps them.
+// prepareForJournal returns the writes in the form in which the journal stores them. It also
+// records which of them are predicted to be refused.
 func (o *Outbox) prepareForJournal(unjournaled []*PendingWrite) []catalog.Write {
 	ws := make([]catalog.Write, len(unjournaled))
 	for i, p := range unjournaled {

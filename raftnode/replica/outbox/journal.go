@@ -7,7 +7,8 @@ import (
 	"redhen/raftnode/replica/journal"
 )
 
-// appendToJournal is called with keeping held.
+// appendToJournal appends writes to the journal, opening the journal if necessary. The caller must
+// hold journalMu.
 func (o *Outbox) appendToJournal(ws []catalog.Write) error {
 	if err := o.openJournal(); err != nil {
 		return err
@@ -15,7 +16,8 @@ func (o *Outbox) appendToJournal(ws []catalog.Write) error {
 	return o.journal.Append(ws...)
 }
 
-// openJournal opens the journal, creating it; what it has waits again. It is called with keeping held.
+// openJournal opens or creates the journal, unless it is already open, and queues the writes that
+// it contains. The caller must hold journalMu.
 func (o *Outbox) openJournal() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -31,14 +33,15 @@ func (o *Outbox) openJournal() error {
 	}
 	o.journal, o.visibleCache = j, nil
 	for _, w := range j.Pending() {
-		w.DedupFloor = 0 // it was true where the write was accepted: perhaps on a branch
+		w.DedupFloor = 0 // the floor was valid only where the write was accepted, possibly on a branch
 		o.enqueue(w, true)
 	}
 	return nil
 }
 
-// resolveInJournal has the journal forget a write. Where it cannot, that is offered again at the next start, which its ID makes
-// harmless. It is called with mu held.
+// resolveInJournal marks a write as resolved in the journal. If that fails, the write is proposed
+// again at the next start, which is harmless because its ID deduplicates it. The caller must hold
+// mu.
 func (o *Outbox) resolveInJournal(p *PendingWrite) {
 	if o.journal == nil {
 		return
@@ -48,7 +51,7 @@ func (o *Outbox) resolveInJournal(p *PendingWrite) {
 	}
 }
 
-// Sync makes sure that no power cut brings a write back that has left the outbox.
+// Sync ensures that a write that has left the outbox does not reappear after a power cut.
 func (o *Outbox) Sync() error {
 	o.mu.Lock()
 	j := o.journal
@@ -59,7 +62,8 @@ func (o *Outbox) Sync() error {
 	return j.Sync()
 }
 
-// Close puts what waits into the journal, so that a planned stop loses nothing that was on its way, and accepts no more.
+// Close saves the pending writes to the journal, so that a graceful shutdown loses no write that
+// was in flight. The outbox accepts no more writes afterwards.
 func (o *Outbox) Close() error {
 	err := o.persistUpTo(nil, false)
 	return errors.Join(err, o.closeJournal(func() error {
@@ -68,7 +72,7 @@ func (o *Outbox) Close() error {
 	}))
 }
 
-// RemoveJournal removes a journal in which nothing waits.
+// RemoveJournal deletes the journal files. The journal must contain no pending writes.
 func (o *Outbox) RemoveJournal() error {
 	return o.closeJournal(func() error { return o.cfg.JournalPaths(o.space.ID).Remove(o.cfg.FS) })
 }

@@ -14,15 +14,17 @@ import (
 	"redhen/raftnode/replica/journal"
 )
 
-// DamagedJournal is a journal that was damaged, and is kept aside until it is given up.
+// DamagedJournal describes a damaged journal. Its files stay quarantined until
+// [Config.DiscardDamagedJournal] removes them.
 type DamagedJournal struct {
 	Space           ident.ShardID
-	FileName        string   // its name
-	RecoveredWrites int      // writes that could be read; they wait like all others
+	FileName        string   // name of the quarantined file
+	RecoveredWrites int      // number of readable writes, which are queued like any others
 	LostNames       []string // see journal.SalvageResult
 }
 
-// LoadJournals has the writes of earlier runs wait again, each in the outbox of its space.
+// LoadJournals reads the journals left by earlier runs, and queues each write in the outbox of its
+// space. It returns all quarantined journals.
 func LoadJournals(c Config, outboxOf func(ident.ShardID) *Outbox) (damaged []DamagedJournal, _ error) {
 	err := c.FS.MkdirAll(c.journalDir())
 	ids, err2 := c.spacesWithJournal()
@@ -47,42 +49,45 @@ func LoadJournals(c Config, outboxOf func(ident.ShardID) *Outbox) (damaged []Dam
 	return damaged, nil
 }
 
+// loadJournal opens the journal at startup, and quarantines it if it is damaged.
 func (o *Outbox) loadJournal() error {
 	o.journalMu.Lock()
 	defer o.journalMu.Unlock()
 	err := o.openJournal()
-	if errors.Is(err, journal.ErrDamaged) { // the box must run all the same
+	if errors.Is(err, journal.ErrDamaged) { // the box must start anyway
 		o.cfg.Logger.Error("journal damaged", "space", o.space.ID, "err", err)
 		return o.cfg.quarantineJournal(o.space.ID)
 	}
 	return err
 }
 
-// salvageJournal takes up what can be read of a damaged journal: while that is there, it is the record of these writes.
+// salvageJournal queues the readable writes of a quarantined journal. As long as that file exists,
+// it serves as the durable record of these writes.
 func (o *Outbox) salvageJournal(name string) DamagedJournal {
 	salvaged, err := journal.Salvage(o.cfg.FS, o.cfg.quarantinePaths(name))
-	if err != nil { // the box must run all the same
+	if err != nil { // the box must start anyway
 		o.cfg.Logger.Error("damaged journal", "space", o.space.ID, "err", err)
 	}
 	ws, known := salvaged.Writes, o.PendingIDs()
 	for _, w := range ws {
 		known[w.ID] = true
 	}
-	for i, w := range ws { // what it builds on is decided, waits here, or is lost: nothing is to wait for that
+	for i, w := range ws { // a dependency that is not queued is committed or lost: do not wait for it
 		ws[i].DependsOn, ws[i].DedupFloor = slices.DeleteFunc(w.DependsOn, func(dependency catalog.WriteID) bool { return !known[dependency] }), 0
 	}
 	for _, p := range o.AddRecoveredWrites(ws, true) {
-		if p.Level == 0 { // as from a whole journal
+		if p.Level == 0 { // treated as acknowledged, as in an intact journal
 			p.MarkAcked()
 		}
 	}
 	return DamagedJournal{o.space.ID, name, len(ws), salvaged.LostNames}
 }
 
-// DiscardDamagedJournal removes a damaged journal, by its DamagedJournal.FileName.
+// DiscardDamagedJournal removes a quarantined journal. The name is its [DamagedJournal.FileName].
 func (c Config) DiscardDamagedJournal(name string) error { return c.quarantinePaths(name).Remove(c.FS) }
 
-// JournalPaths returns where the journal of a space lies, each copy in another folder: one that every release removes when the box begins anew.
+// JournalPaths returns the paths of the copies of a space's journal. Each copy is in a different
+// directory. Every release removes all of these directories when the box is reset.
 func (c Config) JournalPaths(id ident.ShardID) journal.Paths {
 	return journal.Paths{
 		filepath.Join(c.journalDir(), id.String()+statedir.SuffixDB),
@@ -93,16 +98,17 @@ func (c Config) JournalPaths(id ident.ShardID) journal.Paths {
 
 func (c Config) journalDir() string { return filepath.Join(c.Dir, statedir.JournalsDir) }
 
-// quarantinePaths returns where the copies of a damaged journal are kept.
+// quarantinePaths returns the paths of the copies of a quarantined journal.
 func (c Config) quarantinePaths(name string) journal.Paths {
 	first := filepath.Join(c.journalDir(), name)
 	return journal.Paths{first, first + statedir.SuffixThirdJournal, first + statedir.SuffixSecondJournal}
 }
 
-// quarantineInfix stands between the space and the time in the name of a damaged journal that is kept aside.
+// quarantineInfix separates the space ID from the timestamp in the name of a quarantined journal.
 const quarantineInfix = statedir.SuffixDB + statedir.SuffixQuarantined
 
-// listJournalFiles lists the folder of journals; all copies of one that is kept aside count as its first.
+// listJournalFiles lists the journal directory. The copies of a quarantined journal are reported
+// once, under the name of the first copy.
 func (c Config) listJournalFiles() ([]string, error) {
 	names, err := c.FS.ReadDir(c.journalDir())
 	for i, name := range names {
@@ -111,7 +117,7 @@ func (c Config) listJournalFiles() ([]string, error) {
 	return slices.Compact(names), err
 }
 
-// spacesWithJournal returns the spaces of whose journals there is a copy.
+// spacesWithJournal returns the spaces for which at least one copy of a journal exists.
 func (c Config) spacesWithJournal() (ids []ident.ShardID, _ error) {
 	for _, samplePath := range c.JournalPaths(0) {
 		dir, suffix := filepath.Dir(samplePath), filepath.Ext(samplePath)
@@ -131,7 +137,8 @@ func (c Config) spacesWithJournal() (ids []ident.ShardID, _ error) {
 	return slices.Compact(ids), nil
 }
 
-// quarantineJournal gives a damaged journal a name that none has, whatever the clock shows.
+// quarantineJournal moves a damaged journal to a new name. The name is unique even if the clock is
+// wrong.
 func (c Config) quarantineJournal(id ident.ShardID) error {
 	taken, err := c.listJournalFiles()
 	if err != nil {

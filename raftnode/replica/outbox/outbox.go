@@ -1,9 +1,15 @@
-// Package outbox holds the writes of this box that raft has not decided, space by space. While raft is quick a write
-// lives in memory only, and nobody was answered. Before anybody is told that it is kept here, it stands in the journal.
-// The package sends nothing: whoever gets a Write from it brings that to the other boxes.
+// Package outbox holds the writes that this box has accepted and raft has not yet committed. Each
+// space (a replicated tree of files) has its own outbox.
 //
-// Two rules hold. A write in the journal never builds on one that is only in memory. And nobody gets a yes that the
-// journal has not promised.
+// While raft commits quickly, a write exists only in memory and its caller has not yet received a
+// response. Before a caller is told that a write is stored at this box, the write is saved in the
+// journal, which is a write-ahead log on disk. The package sends nothing over the network. The code
+// that receives a [PendingWrite] must deliver it to the other boxes.
+//
+// Two invariants hold:
+//
+//   - A write in the journal never depends on a write that exists only in memory.
+//   - A write is acknowledged before commit only if the journal has recorded it as acknowledged.
 package outbox
 
 import (
@@ -20,52 +26,57 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// ErrClosed says that the box is being stopped: nothing was kept.
+// ErrClosed means that the box is shutting down and the write was not stored.
 var ErrClosed = errors.New("box has ended")
 
-// Config is what all outboxes of a box stand on. All fields are needed.
+// Config holds the dependencies that all outboxes of a box share. All fields are required.
 type Config struct {
 	Box    ident.BoxID
-	Dir    string // the state directory
+	Dir    string // the box's state directory
 	FS     vfs.FS
 	Logger *slog.Logger
 	Now    func() time.Time
 }
 
-// SpaceInfo is what an outbox asks of its space.
+// SpaceInfo provides the information that an outbox needs about its space.
 type SpaceInfo struct {
 	ID ident.ShardID
-	// Level returns that of the formats in which writes are stored and sent. It must not call the outbox.
+	// Level returns the format level in which writes are stored and sent. It must not call the
+	// outbox.
 	Level func() uint64
-	// PredictStatuses returns what would become of writes behind all that readers see; zero where that is not known.
+	// PredictStatuses returns the status that each write would get if the writes were applied on
+	// top of everything that readers see. A status is zero if it is unknown.
 	PredictStatuses func([]catalog.Write) []catalog.Status
 }
 
-// Outbox is the undecided writes of one space. Its methods and theirs are safe for concurrent use.
+// Outbox holds the uncommitted writes of one space. Its methods and those of [PendingWrite] are
+// safe for concurrent use.
 type Outbox struct {
 	cfg   Config
 	space SpaceInfo
 
-	// journalMu is held while writes go to the journal, and while that is opened and closed. It comes before mu,
-	// which is not held over an append: readers and other writers do not wait for the disk.
+	// journalMu is held while writes are appended to the journal, and while the journal is opened
+	// or closed. It is acquired before mu. mu is not held during an append, so readers and other
+	// writers do not wait for the disk.
 	journalMu sync.Mutex
 
-	mu                sync.Mutex // guards what follows, and what changes of a Write
-	incarnation       uint64     // incarnation of the writes that are accepted now; zero: none was yet
-	era               uint64     // of the space, in which they are
+	mu                sync.Mutex // guards the fields below and the mutable fields of each PendingWrite
+	incarnation       uint64     // used in the IDs of new writes; 0 before the first write
+	era               uint64     // era of the space to which the incarnation belongs
 	lastSeq           uint64
-	writes            []*PendingWrite  // in order
-	journal           *journal.Journal // nil until it is needed; changed under both locks
+	writes            []*PendingWrite  // in queue order
+	journal           *journal.Journal // nil until needed; changed only with both locks held
 	closed            bool
-	visibleCache      []catalog.Write // what Visible returned last; nil: to be gathered. Never changed, only replaced
-	visibleCacheLevel uint64          // the level of those
+	visibleCache      []catalog.Write // last result of VisibleWrites, or nil; replaced, never modified
+	visibleCacheLevel uint64          // format level of visibleCache
 }
 
-// New returns an empty outbox. Load gives it what earlier runs have left.
+// New returns an empty outbox. [LoadJournals] adds the writes left by earlier runs.
 func New(cfg Config, space SpaceInfo) *Outbox { return &Outbox{cfg: cfg, space: space} }
 
-// Accept gives a write its ID, its time, and its place behind those that it builds on. A write insists
-// if one house is not enough for its caller: it is never promised.
+// Accept queues a new write. It assigns the write's ID and timestamp, and records which queued
+// writes it depends on. noEarlyAck is true if a copy in one house is not enough for the caller.
+// Such a write is never acknowledged before commit.
 func (o *Outbox) Accept(w catalog.Write, level, era uint64, noEarlyAck bool) (*PendingWrite, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -96,14 +107,16 @@ func (o *Outbox) Accept(w catalog.Write, level, era uint64, noEarlyAck bool) (*P
 	return p, nil
 }
 
-// IsCurrentIncarnation reports whether the writes that are accepted now have this incarnation.
+// IsCurrentIncarnation reports whether inc is the incarnation that newly accepted writes get. An
+// incarnation is the part of a write ID that changes at each start and in each era.
 func (o *Outbox) IsCurrentIncarnation(inc uint64) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.incarnation == inc
 }
 
-// ImportWrites puts writes into the journal of which this box has the only record, as in a branch.
+// ImportWrites saves writes to the journal and queues them. It is for writes of which this box has
+// the only record, such as those from a branch.
 func (o *Outbox) ImportWrites(ws []catalog.Write) (added []*PendingWrite, _ error) {
 	o.journalMu.Lock()
 	defer o.journalMu.Unlock()
@@ -119,8 +132,10 @@ func (o *Outbox) ImportWrites(ws []catalog.Write) (added []*PendingWrite, _ erro
 	return added, nil
 }
 
-// AddRecoveredWrites takes up writes that were found in the raft log or a damaged journal, unless they wait already. Readers see those
-// that are shown, since somebody may have been told that they are kept; of the others nothing is promised.
+// AddRecoveredWrites queues writes that were found in the raft log or in a damaged journal, and
+// skips those that are already queued. If visible is true, readers see the writes, because a caller
+// may have been told that they are stored. Otherwise the writes are never acknowledged before
+// commit.
 func (o *Outbox) AddRecoveredWrites(ws []catalog.Write, visible bool) (added []*PendingWrite) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -135,7 +150,8 @@ func (o *Outbox) AddRecoveredWrites(ws []catalog.Write, visible bool) (added []*
 	return added
 }
 
-// enqueue is called with mu held. A journal of level 1 does not say what it has promised: all, then.
+// enqueue queues a write. The caller must hold mu. A journal of format level 1 does not record
+// which writes were acknowledged, so all its writes count as acknowledged.
 func (o *Outbox) enqueue(w catalog.Write, journaled bool) *PendingWrite {
 	p := &PendingWrite{Write: w, outbox: o, journaled: journaled, acked: w.EarlyAck || journaled && w.Level == 0, done: make(chan struct{})}
 	p.footprint = p.Op.Footprint(p.ID)
@@ -143,7 +159,7 @@ func (o *Outbox) enqueue(w catalog.Write, journaled bool) *PendingWrite {
 	return p
 }
 
-// findByID is called with mu held.
+// findByID returns the queued write with the given ID, or nil. The caller must hold mu.
 func (o *Outbox) findByID(id catalog.WriteID) *PendingWrite {
 	if i := slices.IndexFunc(o.writes, func(p *PendingWrite) bool { return p.ID == id }); i >= 0 {
 		return o.writes[i]
@@ -151,10 +167,11 @@ func (o *Outbox) findByID(id catalog.WriteID) *PendingWrite {
 	return nil
 }
 
-// Persist puts the write into the journal, and every one before it.
+// Persist saves the write, and every write queued before it, to the journal.
 func (p *PendingWrite) Persist() error { return p.outbox.persistUpTo(p, false) }
 
-// PersistAll puts every write into the journal, also those of which the raft log was the record: it is about to go.
+// PersistAll saves every write to the journal, including those whose only durable record is the
+// raft log. It is called before that log is discarded.
 func (o *Outbox) PersistAll() error { return o.persistUpTo(nil, true) }
 
 func (o *Outbox) persistUpTo(upTo *PendingWrite, includeVisible bool) error {
@@ -172,15 +189,17 @@ func (o *Outbox) persistUpTo(upTo *PendingWrite, includeVisible bool) error {
 	o.visibleCache = nil
 	for _, p := range unjournaled {
 		p.journaled, p.forceVisible = true, p.forceVisible && p.isResolved()
-		if p.dropped { // meanwhile
+		if p.dropped { // dropped during the append
 			o.resolveInJournal(p)
 		}
 	}
 	return nil
 }
 
-// unjournaledWrites returns the writes up to one that the journal lacks. Those that are shown have another
-// record; where that is about to go, the undecided among them count.
+// unjournaledWrites returns the writes that are not yet in the journal, up to and including upTo,
+// or all of them if upTo is nil. Writes with forceVisible set have another durable record and are
+// skipped. If includeVisible is true, that record is about to be discarded, and the unresolved ones
+// among them are returned too.
 func (o *Outbox) unjournaledWrites(upTo *PendingWrite, includeVisible bool) (unjournaled []*PendingWrite) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -195,7 +214,8 @@ func (o *Outbox) unjournaledWrites(upTo *PendingWrite, includeVisible bool) (unj
 	return unjournaled
 }
 
-// VisibleWrites returns the writes that readers here must see above the state. Nobody changes the list.
+// VisibleWrites returns the writes that readers at this box must see on top of the applied state.
+// The caller must not modify the slice.
 func (o *Outbox) VisibleWrites() []catalog.Write {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -213,14 +233,14 @@ func (o *Outbox) VisibleWrites() []catalog.Write {
 	return slices.Clip(o.visibleCache)
 }
 
-// PendingWrites returns all that wait, in order.
+// PendingWrites returns all queued writes in order.
 func (o *Outbox) PendingWrites() []*PendingWrite {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return slices.Clone(o.writes)
 }
 
-// PendingIDs returns theirs, in a map of the caller's own.
+// PendingIDs returns the IDs of all queued writes. The caller may modify the map.
 func (o *Outbox) PendingIDs() map[catalog.WriteID]bool {
 	ids := map[catalog.WriteID]bool{}
 	for _, p := range o.PendingWrites() {
@@ -229,16 +249,17 @@ func (o *Outbox) PendingIDs() map[catalog.WriteID]bool {
 	return ids
 }
 
-// Status is how an outbox stands.
+// Status summarizes the contents of an outbox.
 type Status struct {
-	PendingWrites   int  // writes
-	JournaledWrites int  // of those
-	JournalRepaired bool // a copy of the journal was damaged, and was made again from another
-	// FileNames are the names of the files that the journaled writes store, sorted and each once.
+	PendingWrites   int  // number of queued writes
+	JournaledWrites int  // number of queued writes that are in the journal
+	JournalRepaired bool // a damaged copy of the journal was restored from another
+	// FileNames are the names of the files that the journaled writes store, sorted and without
+	// duplicates.
 	FileNames []string
 }
 
-// Status returns that.
+// Status returns a summary of the outbox.
 func (o *Outbox) Status() Status {
 	o.mu.Lock()
 	defer o.mu.Unlock()

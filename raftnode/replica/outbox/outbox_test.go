@@ -27,7 +27,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// openTestOutbox opens the outbox in a state directory, for a space that refuses the name "taken".
+// openTestOutbox opens an outbox in the state directory dir. Its space predicts that writes with
+// the name "taken" will be refused.
 func openTestOutbox(t *testing.T, dir string) *Outbox {
 	key, err := ident.KeyFromSeed(make([]byte, 32))
 	must(t, errors.Join(err, os.MkdirAll(filepath.Join(dir, statedir.ChunksDir), 0o700), os.MkdirAll(filepath.Join(dir, statedir.ShardsDir), 0o700)))

@@ -8,26 +8,29 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// PendingWrite is one that waits in an outbox. Its sender calls Await, offers it until Decide takes an outcome, and then calls Settle.
+// PendingWrite is a write that is queued in an outbox. The goroutine that sends it calls
+// [PendingWrite.WaitForDependencies], proposes the write until [PendingWrite.AcceptOutcome] returns
+// true, and then calls [PendingWrite.Resolve].
 type PendingWrite struct {
-	catalog.Write // as it was accepted; never changed
+	catalog.Write // the write as it was accepted; never modified
 
 	outbox     *Outbox
 	footprint  catalog.Footprint
-	noEarlyAck bool          // nobody is answered with yes before it is decided
+	noEarlyAck bool          // the write must not be acknowledged before commit
 	done       chan struct{} // closed when result is set
 	result     entry.Result
 
-	// Guarded by Outbox.mu.
+	// The fields below are guarded by Outbox.mu.
 	journaled        bool
-	forceVisible     bool // to readers, journaled or not: the raft log has it, or it is decided and the state here lags
-	dropped          bool // it has left the outbox
+	forceVisible     bool // visible even if not journaled: it is in the raft log, or committed but not applied here
+	dropped          bool // the write has left the outbox
 	acked            bool
-	status           catalog.Status // as it was decided; zero before
-	predictedRefusal catalog.Status // that was foreseen when it went to the journal, which then promises nothing
+	status           catalog.Status // the committed outcome; zero until it is known
+	predictedRefusal catalog.Status // predicted when journaled; if set, the journal records no acknowledgment
 }
 
-// WaitForDependencies waits until everything that the write builds on is settled; false when ctx ends first.
+// WaitForDependencies waits until all writes that this write depends on are resolved. It returns
+// false if ctx is done first.
 func (p *PendingWrite) WaitForDependencies(ctx context.Context) bool {
 	for _, id := range slices.Concat(p.DependsOn, p.precedingMoves()) {
 		p.outbox.mu.Lock()
@@ -45,16 +48,17 @@ func (p *PendingWrite) WaitForDependencies(ctx context.Context) bool {
 	return true
 }
 
-// precedingMoves returns the moves before a write that may take a directory away. Any of them may bring
-// something out of it, from any depth, and After has no room for all.
+// precedingMoves returns the moves that are queued before this write, if this write may remove a
+// directory. Any of these moves may take something out of that directory, at any depth, and the
+// After list is too small to hold them all.
 func (p *PendingWrite) precedingMoves() (ids []catalog.WriteID) {
-	if p.Op.SeenArrivals == 0 && (p.Level != 0 || p.Op.Kind != catalog.Remove) { // level 1 does not say what it removes
+	if p.Op.SeenArrivals == 0 && (p.Level != 0 || p.Op.Kind != catalog.Remove) { // format level 1 does not record what is removed
 		return nil
 	}
 	p.outbox.mu.Lock()
 	defer p.outbox.mu.Unlock()
 	for _, q := range p.outbox.writes[:max(slices.Index(p.outbox.writes, p), 0)] {
-		earlier := q.Time <= p.Time // after a start the list may be out of order, and no two must wait for each other
+		earlier := q.Time <= p.Time // after a restart the queue may be out of order; avoid circular waits
 		if q.ID.Incarnation == p.ID.Incarnation {
 			earlier = q.ID.Seq < p.ID.Seq
 		}
@@ -65,7 +69,9 @@ func (p *PendingWrite) precedingMoves() (ids []catalog.WriteID) {
 	return ids
 }
 
-// Resolve gives the write its result. It leaves the outbox, unless the state here lags: then readers see it until Drop or Again.
+// Resolve sets the result of the write and removes the write from the outbox. If stateLags is true,
+// the local state has not applied the write yet. The write then stays visible to readers until
+// [PendingWrite.Drop] or [PendingWrite.Requeue] is called.
 func (p *PendingWrite) Resolve(res entry.Result, stateLags bool) {
 	p.outbox.mu.Lock()
 	defer p.outbox.mu.Unlock()
@@ -76,10 +82,10 @@ func (p *PendingWrite) Resolve(res entry.Result, stateLags bool) {
 	close(p.done)
 }
 
-// Resolved returns a channel that is closed by Settle.
+// Resolved returns a channel that is closed by [PendingWrite.Resolve].
 func (p *PendingWrite) Resolved() <-chan struct{} { return p.done }
 
-// WaitForResult waits for it.
+// WaitForResult waits until the write is resolved and returns its result.
 func (p *PendingWrite) WaitForResult() entry.Result {
 	<-p.done
 	return p.result
@@ -94,7 +100,8 @@ func (p *PendingWrite) isResolved() bool {
 	}
 }
 
-// Drop forgets a write that the state here has, or that no state here will ever have.
+// Drop removes a write from the outbox. It is for a write that the local state has applied, or that
+// no state at this box will ever apply.
 func (p *PendingWrite) Drop() {
 	p.outbox.mu.Lock()
 	defer p.outbox.mu.Unlock()
@@ -109,7 +116,8 @@ func (p *PendingWrite) dropLocked() {
 	}
 }
 
-// Requeue puts an undecided write in the place of one that was settled, and returns it; nil when that has left the outbox.
+// Requeue replaces a resolved write with an unresolved copy, and returns the copy. It returns nil
+// if the write has already left the outbox.
 func (p *PendingWrite) Requeue() *PendingWrite {
 	o := p.outbox
 	o.mu.Lock()

@@ -11,13 +11,14 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// So much of a branch is brought at once.
+// These constants limit how much of a branch is merged back in one batch.
 const (
 	maxBranchBatchWrites = 1024
-	maxBranchBatchBytes  = 8 << 20 // of small files in them
+	maxBranchBatchBytes  = 8 << 20 // total size of the inline file contents
 )
 
-// PrepareBranch brings a state that is to be a branch to the end of its log, and puts into the journal what its peer copy lacks.
+// PrepareBranch prepares a replica's state to become a branch. It applies the rest of the raft log,
+// and saves to the journal all changes that are missing from the peer's state.
 func (b Recoverer) PrepareBranch(rep *replicadir.Replica, branch ident.ReplicaID) error {
 	err := b.JournalOwnWrites(rep.Shard)
 	if err == nil && rep.LogContinuesState() {
@@ -29,9 +30,10 @@ func (b Recoverer) PrepareBranch(rep *replicadir.Replica, branch ident.ReplicaID
 	return b.journalDifferences(rep, b.newImporter(branch, b.Circle.ViewCircleState))
 }
 
-// journalDifferences puts into the journal all that the state of a replica has and its peer copy has not.
+// journalDifferences saves to the journal all changes that the replica's state has and the peer's
+// state lacks.
 func (b Recoverer) journalDifferences(r *replicadir.Replica, importer catalog.BranchMergeConfig) error {
-	known := b.Outbox(r.Shard).PendingIDs() // and what is brought now: it may be decided before all is compared
+	known := b.Outbox(r.Shard).PendingIDs() // also collects new writes, which may commit before the comparison ends
 	return b.WithPeerState(r.Shard, func(theirs *kv.Store) error {
 		for {
 			ws, err := diffStates(r.State, theirs, importer, known)
@@ -48,7 +50,8 @@ func (b Recoverer) journalDifferences(r *replicadir.Replica, importer catalog.Br
 	})
 }
 
-// MergeBranchBatch keeps the next part of what a branch has and another state has not. It is done when that has decided all.
+// MergeBranchBatch saves to the journal the next batch of changes that a branch has and the state
+// theirs lacks. It reports done once theirs has committed all of the branch's changes.
 func (b Recoverer) MergeBranchBatch(shard ident.ShardID, id ident.ReplicaID, branch, theirs *kv.Store) (done bool, _ error) {
 	importer := b.newImporter(id, b.Circle.ViewCircleState)
 	ws, err := diffStates(branch, theirs, importer, b.Outbox(shard).PendingIDs())
@@ -58,11 +61,12 @@ func (b Recoverer) MergeBranchBatch(shard ident.ShardID, id ident.ReplicaID, bra
 	if len(ws) > 0 {
 		return false, b.JournalWrites(shard, ws)
 	}
-	ws, err = diffStates(branch, theirs, importer, nil) // what was brought and is not decided still differs
+	ws, err = diffStates(branch, theirs, importer, nil) // queued but uncommitted writes still count as differences
 	return err == nil && len(ws) == 0, err
 }
 
-// diffStates returns the first writes that one state has and the other has not, but for those that are known.
+// diffStates returns the first batch of writes that the state mine has and the state theirs lacks.
+// It skips the writes in known.
 func diffStates(mine, theirs *kv.Store, importer catalog.BranchMergeConfig, known map[catalog.WriteID]bool) (ws []catalog.Write, err error) {
 	size := 0
 	collect := func(w catalog.Write) bool {
@@ -83,11 +87,12 @@ func diffStates(mine, theirs *kv.Store, importer catalog.BranchMergeConfig, know
 	return ws, err
 }
 
-// newImporter is this box as it brings a branch home, with the names of houses from a directory. The
-// branch's number serves as an incarnation: no running box draws so small a one.
+// newImporter returns the importer with which this box merges a branch back. The names of houses
+// come from the circle state that view provides. The branch's replica ID serves as the incarnation
+// in new write IDs. A running box never picks such a small incarnation.
 func (b Recoverer) newImporter(branch ident.ReplicaID, view func(func(circlestate.View) error) error) catalog.BranchMergeConfig {
 	names := map[ident.BoxID]string{}
-	_ = view(func(v circlestate.View) error { // names are for people: without any it goes on
+	_ = view(func(v circlestate.View) error { // the names are only for display, so continue without them
 		r := v.Roster()
 		for _, box := range r.Boxes() {
 			h, _ := r.House(box.House)

@@ -22,33 +22,35 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// A shard that lost most of its voters for good begins a new era: one replica that is
-// left becomes the only voter, under a new number, with all that stands in its log.
-// What was committed is there if the replica is the most advanced of those left; what
-// was not may be there, too, and counts from now on.
+// A shard that has permanently lost a majority of its voters begins a new era. One surviving
+// replica applies its entire raft log and becomes the only voter, under a new replica ID. If that
+// replica is the most up-to-date survivor, it has the committed entries. It may also have
+// uncommitted entries, which count as committed from then on.
 //
-// Old and new era never mix: a replica of the old one is addressed by a number that
-// nobody in the new one has, and the other way round.
+// The old and the new era never mix. Raft messages are addressed by replica ID, and no replica in
+// one era has an ID that is used in the other.
 
-// EraIntent says durably that a replica is about to begin an era, so that a power cut
-// in the middle does not end it there.
+// EraIntent is saved to disk before a replica begins a new era, so that the transition can be
+// resumed after a power cut.
 type EraIntent struct {
 	OldID         ident.ReplicaID `cbor:"1,keyasint"`
 	NewID         ident.ReplicaID `cbor:"2,keyasint"`
 	Era           uint64          `cbor:"3,keyasint"`
-	Command       []byte          `cbor:"4,keyasint,omitempty"` // directory.Command that the era begins with, in the circle shard
-	RefoundChange []byte          `cbor:"5,keyasint,omitempty"` // in its place: the roster.Change by which the box begins a circle of its own
+	Command       []byte          `cbor:"4,keyasint,omitempty"` // circle shard only: the era's first circlestate.Command
+	RefoundChange []byte          `cbor:"5,keyasint,omitempty"` // instead of Command: the roster.Change that starts the box's own circle
 }
 
-// maxEraIntentSize bounds the file in bytes.
+// maxEraIntentSize is the maximum size in bytes of the file that stores an [EraIntent].
 const maxEraIntentSize = circlestate.MaxCommandSize + 1<<10
 
-// SaveEraIntent comes before EraSteps.
+// SaveEraIntent durably records that a replica is about to begin an era. It must be called before
+// the steps from [Recoverer.EraSteps] are run.
 func (b Recoverer) SaveEraIntent(shard ident.ShardID, intent EraIntent) error {
 	return atomicfile.WriteWithBackup(b.ShardPath(shard, statedir.SuffixPendingEra), wire.MustMarshal(intent))
 }
 
-// EraSteps make the state of a replica that of the era, and move it to its new number.
+// EraSteps returns the steps that move a replica's state into the new era and give the replica its
+// new ID.
 func (b Recoverer) EraSteps(r *replicadir.Replica, intent EraIntent) (steps []func() error) {
 	switch {
 	case r.Members().Era < intent.Era:
@@ -56,7 +58,7 @@ func (b Recoverer) EraSteps(r *replicadir.Replica, intent EraIntent) (steps []fu
 		steps = append(steps, r.ApplyLogTail)
 		steps = append(steps, func() error { return b.enterEra(r, intent) }, r.State.Flush)
 		steps = append(steps, r.ChangeIDSteps(intent.NewID, 0)...)
-	case r.LogContinuesState(): // the log is that of the era already, and has what was answered in it: only names are missing
+	case r.LogContinuesState(): // the log is already the new era's and has acknowledged writes: only rename
 		steps = append(steps, r.State.Close)
 		steps = append(steps, r.RenameSteps(intent.NewID)...)
 	default:
@@ -65,8 +67,8 @@ func (b Recoverer) EraSteps(r *replicadir.Replica, intent EraIntent) (steps []fu
 	return append(steps, func() error { return atomicfile.RemoveWithBackup(b.ShardPath(r.Shard, statedir.SuffixPendingEra)) })
 }
 
-// enterEra applies the first entry of an era, which stands in no log: the state
-// begins with it.
+// enterEra applies the first entry of a new era directly to the state. No raft log contains this
+// entry.
 func (b Recoverer) enterEra(r *replicadir.Replica, intent EraIntent) error {
 	hs, _, err := r.Log.InitialState()
 	if err != nil {
@@ -74,7 +76,8 @@ func (b Recoverer) enterEra(r *replicadir.Replica, intent EraIntent) error {
 	}
 	index, term := r.State.Applied()
 	mem := confstate.SingleVoter(intent.NewID, b.Box, intent.Era)
-	// No term of one side is one of another that began an era from the same log.
+	// Derive the term from the random replica ID, so that two sides that begin an era from the same
+	// log do not use the same terms.
 	termOffset := 1 + uint64(intent.NewID)%(1<<24)
 	past := confstate.EndedEra{Era: r.Members().Era, LastTerm: term, LastIndex: index, NextEraFirstTerm: max(term, hs.GetTerm()) + termOffset}
 	return r.ForceApply(entry.Position{Index: index + 1, Term: past.NextEraFirstTerm}, mem, func(tx kv.Writer) error {
@@ -99,14 +102,16 @@ func (b Recoverer) enterEra(r *replicadir.Replica, intent EraIntent) error {
 	})
 }
 
-// RandomReplicaID draws a number for the replica with which an era begins. Two sides
-// that know nothing of each other and both begin one must not draw the same.
+// RandomReplicaID returns a random replica ID, at least next, for the replica that begins an era.
+// Two sides may each begin an era without knowing of each other, and they must not pick the same
+// ID.
 func RandomReplicaID(next ident.ReplicaID) ident.ReplicaID {
 	return next + ident.ReplicaID(rand.Uint64N(1<<40))
 }
 
-// DryRunTakeover finds out what the takeover, or the refounding, leads to, before anything is changed, and up
-// to which entry of the log that holds.
+// DryRunTakeover simulates a takeover, or the start of the box's own circle, without changing
+// anything. It returns the resulting [EraIntent], and the index of the last log entry that the
+// simulation took into account.
 func (b Recoverer) DryRunTakeover(rep *replicadir.Replica, sign func(circlestate.View) (roster.Change, error)) (intent EraIntent, last uint64, err error) {
 	if last, err = rep.Log.LastIndex(); err != nil {
 		return intent, 0, err
@@ -142,6 +147,7 @@ func (b Recoverer) DryRunTakeover(rep *replicadir.Replica, sign func(circlestate
 	return intent, last, err
 }
 
+// applyNewCircle applies the roster change by which the box starts a circle of its own.
 func (b Recoverer) applyNewCircle(tx kv.Writer, index uint64, intent EraIntent) error {
 	change, err := roster.Decode(intent.RefoundChange)
 	if err != nil {
@@ -150,6 +156,8 @@ func (b Recoverer) applyNewCircle(tx kv.Writer, index uint64, intent EraIntent) 
 	return b.Applier.CircleStateMachine.Refound(tx, index, change, intent.NewID)
 }
 
+// dryRunEntry applies the command in a log entry to layer. It skips entries that are already
+// applied or hold no command.
 func (b Recoverer) dryRunEntry(layer *kv.Layer, applied uint64, e *pb.Entry) error {
 	if e.GetIndex() <= applied || e.GetType() != pb.EntryNormal || len(e.GetData()) == 0 {
 		return nil
@@ -166,7 +174,8 @@ func (b Recoverer) dryRunEntry(layer *kv.Layer, applied uint64, e *pb.Entry) err
 	return err
 }
 
-// readEraIntent returns the note that stands for a shard, nil when none does or it cannot be read.
+// readEraIntent returns the saved [EraIntent] of a shard, or nil if there is none or it is
+// unreadable.
 func (b Recoverer) readEraIntent(shard ident.ShardID) *EraIntent {
 	var intent EraIntent
 	data, err := atomicfile.ReadWithBackup(b.ShardPath(shard, statedir.SuffixPendingEra), maxEraIntentSize)
@@ -182,16 +191,16 @@ func (b Recoverer) readEraIntent(shard ident.ShardID) *EraIntent {
 	return nil
 }
 
-// resumeEraTransition goes on with what a power cut ended, before the replica is opened. It
-// returns the number that the replica now has.
+// resumeEraTransition completes an era transition that a power cut interrupted. It runs before the
+// replica is opened, and returns the replica's ID after the transition.
 func (b Recoverer) resumeEraTransition(shard ident.ShardID, id ident.ReplicaID) (_ ident.ReplicaID, err error) {
 	intent := b.readEraIntent(shard)
-	if intent == nil || intent.OldID != id { // all that was left to do was to remove the note
+	if intent == nil || intent.OldID != id { // only the removal of the intent file remained
 		return id, atomicfile.RemoveWithBackup(b.ShardPath(shard, statedir.SuffixPendingEra))
 	}
 	r := b.Replica(shard, id)
 	err = r.OpenWithoutRepair()
-	if errors.Is(err, kv.ErrDamaged) { // without a state none begins; Open sees to it, and the box starts
+	if errors.Is(err, kv.ErrDamaged) { // no era can begin without a state; Open restores it later
 		return id, atomicfile.RemoveWithBackup(b.ShardPath(shard, statedir.SuffixPendingEra))
 	}
 	if err != nil {
@@ -200,7 +209,8 @@ func (b Recoverer) resumeEraTransition(shard ident.ShardID, id ident.ReplicaID) 
 	return intent.NewID, replicadir.RunSteps(b.EraSteps(r, *intent))
 }
 
-// inferEraIntent returns the note of an era which the state has entered while its name is still that of before.
+// inferEraIntent reconstructs a lost [EraIntent] from the replica's state. It returns true if the
+// state has entered a new era while its file name still has the old replica ID.
 func (b Recoverer) inferEraIntent(r *replicadir.Replica) (EraIntent, bool) {
 	m := r.Members()
 	id := m.ReplicaOnBox(b.Box)

@@ -23,18 +23,19 @@ import (
 	"redhen/raftnode/storage/raftlog"
 )
 
-// DiskState says how much of a circle is on the disk of a box.
+// DiskState describes how much of a circle exists on the disk of a box.
 type DiskState int
 
-// What can be there.
+// The values of [DiskState].
 const (
 	DiskEmpty            DiskState = iota
-	DiskPartialBootstrap           // the founder's replica, in which no circle was begun
-	DiskPartialJoin                // a replica that never got its first state
-	DiskHasCircle                  // anything more
+	DiskPartialBootstrap           // the first box's replica, before the circle was created
+	DiskPartialJoin                // a replica that never received its first state
+	DiskHasCircle                  // anything more than that
 )
 
-// InspectStateDir looks at a state directory on which no Node is open. It changes nothing.
+// InspectStateDir determines the [DiskState] of a state directory, without changing anything. No
+// Node may be open on the directory.
 func InspectStateDir(dir string, log *raftlog.Log, chunks *chunk.Store) (DiskState, error) {
 	// mutant: take a box with chunks for new
 	for range chunks.All() {
@@ -60,7 +61,8 @@ func InspectStateDir(dir string, log *raftlog.Log, chunks *chunk.Store) (DiskSta
 	return DiskHasCircle, nil
 }
 
-// listShardFiles lists the whole files in a folder that bear the name of a shard.
+// listShardFiles lists the files in dir whose names start with a shard ID. It skips temporary
+// files.
 func listShardFiles(dir string) (names []string, err error) {
 	files, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -76,13 +78,15 @@ func listShardFiles(dir string) (names []string, err error) {
 	return names, nil
 }
 
-// isPostBootstrapFile reports whether a file of a shard is none of those that founding and joining begin with.
+// isPostBootstrapFile reports whether a shard file is of a kind that does not exist while a box is
+// first creating or joining a circle.
 func isPostBootstrapFile(name string) bool {
 	return !strings.HasPrefix(name, ident.CircleShard.String()) ||
 		slices.ContainsFunc([]string{statedir.SuffixQuarantined, statedir.SuffixLogLost, statedir.SuffixBranch}, func(suffix string) bool { return strings.Contains(name, suffix) })
 }
 
-// hasLogHistory reports whether a log has, or had, more than the elections of a box that is about to found a circle.
+// hasLogHistory reports whether the raft log contains, or once contained, more than the elections
+// of a box that is about to create a circle.
 func hasLogHistory(log *raftlog.Log) bool {
 	return slices.ContainsFunc(log.Shards(), func(shard ident.ShardID) bool {
 		s := log.ShardStorage(shard)
@@ -99,7 +103,8 @@ func hasLogHistory(log *raftlog.Log) bool {
 	})
 }
 
-// inspectCircleState judges the state of the circle's shard where nothing else is there.
+// inspectCircleState determines the [DiskState] from the state file of the circle shard, when the
+// disk holds no other data.
 func inspectCircleState(path string, id ident.ReplicaID) DiskState {
 	founded := false
 	err := viewStateFile(path, func(r kv.Reader) error {
@@ -116,7 +121,8 @@ func inspectCircleState(path string, id ident.ReplicaID) DiskState {
 	return DiskPartialJoin
 }
 
-// viewStateFile reads a state file that nobody has open.
+// viewStateFile opens a state file that is not otherwise open, calls fn with a reader for it, and
+// closes it.
 func viewStateFile(path string, fn func(kv.Reader) error) error {
 	state, err := kv.Open(path)
 	if err != nil {
@@ -125,12 +131,13 @@ func viewStateFile(path string, fn func(kv.Reader) error) error {
 	return errors.Join(state.View(fn), state.Close())
 }
 
-// ReplicaOwners yields, for each state in a state directory that can tell, the box whose replica it is; the
-// circle's first. No Node may be open on the directory.
+// ReplicaOwners yields the ID of the box that owns each state file in a state directory, starting
+// with the circle shard. It skips files that do not reveal their owner. No Node may be open on the
+// directory.
 func ReplicaOwners(dir string) iter.Seq[ident.BoxID] {
 	dir = filepath.Join(dir, statedir.ShardsDir)
 	return func(yield func(ident.BoxID) bool) {
-		names, _ := listShardFiles(dir) // what cannot be read tells nothing
+		names, _ := listShardFiles(dir) // an unreadable directory yields nothing
 		for _, name := range names {
 			_, id, ok := replicadir.ParseStateFileName(name)
 			if !ok {
@@ -148,5 +155,5 @@ func ReplicaOwners(dir string) iter.Seq[ident.BoxID] {
 	}
 }
 
-// FirstReplicaID is the number of the replica that a circle begins with.
+// FirstReplicaID is the ID of the first replica of a new circle.
 const FirstReplicaID ident.ReplicaID = 1

@@ -17,37 +17,43 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// Two sides of a circle may each go on without the other. When one of them is to go on
-// for both, the boxes of the other merge into it: they take the winner's records of the
-// circle, make their own states branches, and bring what only the branch has
-// as writes that wait in the journals. A branch is kept until the winner has all of it.
+// Two sides of a circle may each continue without the other. When one side is chosen to continue
+// for both, the boxes of the other side merge into it. Each of them adopts the winner's circle
+// state and turns its own states into branches. It then saves the changes that exist only on a
+// branch to its journals, as pending writes. A branch is kept until the winner has committed all of
+// its changes.
 
-// mergeIntent is the note that this box merges. It stands from before anything was moved
-// until everything is.
+// mergeIntent records on disk that this box is merging into the other side. It is written before
+// any file is moved, and removed after the last one.
 type mergeIntent struct {
-	OldID ident.ReplicaID `cbor:"1,keyasint"` // of the circle's shard, on the branch
-	NewID ident.ReplicaID `cbor:"2,keyasint"` // at those who go on
-	// KeepSpaces: the replicas of spaces stay as they are, and follow the placements of the other records.
+	OldID ident.ReplicaID `cbor:"1,keyasint"` // replica ID in the circle shard on this box's branch
+	NewID ident.ReplicaID `cbor:"2,keyasint"` // replica ID in the circle shard of the winning side
+	// KeepSpaces is true if the replicas of spaces stay as they are and follow the placements in
+	// the new circle state.
 	KeepSpaces bool `cbor:"3,keyasint,omitempty"`
-	// FromCircle is the circle that is left, where the other one has taken it in. The twins of that marriage become branches.
+	// FromCircle is the circle that the box is leaving, if that circle was merged into the new one.
+	// Spaces that existed in both circles become branches.
 	FromCircle ident.CircleID `cbor:"4,keyasint,omitempty"`
 }
 
 const maxMergeIntentSize = 1 << 10 // bytes
 
-// ScheduleMerge has the next Start merge: all states become branches, and the peer copy of the directory
-// follows the replica old, under the number id.
+// ScheduleMerge makes the next call of [Recoverer.Start] perform a merge. All local states become
+// branches. The circle state that was fetched from a peer replaces the replica old, under the
+// replica ID id.
 func (b Recoverer) ScheduleMerge(old, id ident.ReplicaID) error {
 	return atomicfile.WriteWithBackup(b.Path(statedir.PendingMergeFile), wire.MustMarshal(mergeIntent{OldID: old, NewID: id}))
 }
 
-// ScheduleCircleMove is ScheduleMerge for a box that changes its circle: the directory alone becomes a branch, and the
-// twins of its marriage from a circle; empty: there was none.
+// ScheduleCircleMove is like [Recoverer.ScheduleMerge], but for a box that moves to another circle.
+// Only the circle state becomes a branch. If the circle from was merged into the new circle, the
+// spaces that existed in both become branches too. from is empty if there was no circle merge.
 func (b Recoverer) ScheduleCircleMove(old, id ident.ReplicaID, from ident.CircleID) error {
 	return atomicfile.WriteWithBackup(b.Path(statedir.PendingMergeFile), wire.MustMarshal(mergeIntent{OldID: old, NewID: id, KeepSpaces: true, FromCircle: from}))
 }
 
-// MergeSteps are the first of Start: they merge where a note says so, and else clear away what was fetched for it.
+// MergeSteps returns the first steps of [Recoverer.Start]. They perform a merge if one was
+// scheduled. Otherwise they remove the states that were fetched for a merge.
 func (b Recoverer) MergeSteps() (steps []func() error, _ error) {
 	b.SendWrites = func(ident.ShardID, []*outbox.PendingWrite) {}
 	cleanup := []func() error{func() error { return atomicfile.RemoveWithBackup(b.Path(statedir.PendingMergeFile)) }, b.removePeerStates}
@@ -71,7 +77,9 @@ func (b Recoverer) MergeSteps() (steps []func() error, _ error) {
 	return append(append(steps, func() error { return b.installPeerCircleState(intent.NewID) }), cleanup...), err
 }
 
-// spacesInBothCircles returns the spaces that go on as the other circle has them, by its fetched records.
+// spacesInBothCircles returns the spaces that existed in both circles before the circle from was
+// merged, according to the fetched circle state. These spaces continue with the other circle's
+// version.
 func (b Recoverer) spacesInBothCircles(from ident.CircleID) (shared []ident.ShardID, err error) {
 	if from == "" {
 		return nil, nil
@@ -87,8 +95,9 @@ func (b Recoverer) spacesInBothCircles(from ident.CircleID) (shared []ident.Shar
 	return shared, err
 }
 
-// convertToBranchSteps make a state, with all that its log has, a branch. What only it has goes
-// into the journal first, so that readers here see it from the start.
+// convertToBranchSteps returns the steps that apply a replica's whole raft log to its state and
+// turn the state into a branch. Changes that only this state has are saved to the journal first, so
+// that readers at this box see them from the start.
 func (b Recoverer) convertToBranchSteps(r *replicadir.Replica) []func() error {
 	return []func() error{
 		func() error { return b.catchUpStateForBranch(r) },
@@ -103,7 +112,7 @@ func (b Recoverer) convertToBranchSteps(r *replicadir.Replica) []func() error {
 		},
 		func() error {
 			b.Logger.Info("branch put aside", "shard", r.Shard, "replica", r.ID)
-			if replicadir.FileExists(r.BranchPath()) && isEmptyState(r.Path) { // the box turned back, and the branch has all
+			if replicadir.FileExists(r.BranchPath()) && isEmptyState(r.Path) { // after a rollback, the existing branch has everything
 				return atomicfile.Remove(r.Path)
 			}
 			return atomicfile.Rename(r.Path, r.BranchPath())
@@ -111,7 +120,7 @@ func (b Recoverer) convertToBranchSteps(r *replicadir.Replica) []func() error {
 	}
 }
 
-// isEmptyState reports whether a state is whole and has no entry.
+// isEmptyState reports whether the state file at path is intact and has no applied entry.
 func isEmptyState(path string) bool {
 	state, err := kv.Open(path)
 	if err != nil {
@@ -121,13 +130,15 @@ func isEmptyState(path string) bool {
 	return state.Close() == nil && index == 0
 }
 
-// catchUpStateForBranch brings a state to the end of its log. One that is damaged stays as it is, and is told of later.
-// Only where the journal cannot take what its log has does the start fail, since that log is about to go.
+// catchUpStateForBranch applies the rest of the raft log to a replica's state. A damaged state is
+// left as it is and reported later, and the writes in its log are saved to the journal instead.
+// Damage fails the start only if the journal cannot store those writes, because the log is about to
+// be discarded.
 func (b Recoverer) catchUpStateForBranch(r *replicadir.Replica) error {
 	err := loadOrUnquarantineState(r)
 	if errors.Is(err, kv.ErrDamaged) {
 		b.Logger.Error("state file damaged", "shard", r.Shard, "err", err)
-		ws, err := b.writesInLog(r) // all since the sides parted, unless the log was cut
+		ws, err := b.writesInLog(r) // all writes since the sides diverged, unless the log was compacted
 		return errors.Join(err, b.JournalWrites(r.Shard, ws))
 	}
 	if err != nil {
@@ -143,7 +154,9 @@ func (b Recoverer) catchUpStateForBranch(r *replicadir.Replica) error {
 	return errors.Join(err, r.State.Close())
 }
 
-// loadOrUnquarantineState opens the state file; that which was kept aside as damaged, while none has come from another house.
+// loadOrUnquarantineState opens the replica's state file. If that state is empty because no
+// replacement for a damaged file has arrived from another house, it opens the most recently
+// quarantined file instead.
 func loadOrUnquarantineState(r *replicadir.Replica) error {
 	quarantined := r.QuarantinedFiles()
 	if err := r.OpenWithoutRepair(); err != nil || r.AppliedIndex() > 0 || len(quarantined) == 0 {
@@ -155,8 +168,9 @@ func loadOrUnquarantineState(r *replicadir.Replica) error {
 	return r.OpenWithoutRepair()
 }
 
-// journalBranchChanges keeps as writes what a state has and its peer copy has not, with the houses named as those do who go on.
-// Without that the branch is compared later.
+// journalBranchChanges saves to the journal the changes that a state has and the peer's state
+// lacks. It takes the names of houses from the winning side's circle state. If the peer's state is
+// missing or the comparison fails, the branch is compared later.
 func (b Recoverer) journalBranchChanges(r *replicadir.Replica) {
 	if !replicadir.FileExists(b.ShardPath(r.Shard, statedir.SuffixPeerState)) {
 		return
@@ -169,18 +183,19 @@ func (b Recoverer) journalBranchChanges(r *replicadir.Replica) {
 	}
 }
 
-// installPeerCircleState puts the fetched records of the circle in place, as a replica that has
-// promised nothing yet.
+// installPeerCircleState installs the fetched circle state as a new replica, which has not yet
+// voted or acknowledged any entry.
 func (b Recoverer) installPeerCircleState(id ident.ReplicaID) error {
 	fresh := b.Replica(ident.CircleShard, id)
-	if replicadir.FileExists(fresh.Path) { // up to the note, all was done
+	if replicadir.FileExists(fresh.Path) { // only the removal of the intent file remains
 		return nil
 	}
 	return fresh.CreateFromStateFile(b.ShardPath(ident.CircleShard, statedir.SuffixPeerState))
 }
 
-// readMergeIntent returns the note that this box merges, if one stands and can be followed. Else it is done
-// already, or the box is still on its branch, and will merge again.
+// readMergeIntent returns the saved mergeIntent, if there is one and it can be carried out.
+// Otherwise the merge is either already complete, or the box is still on its branch and will start
+// the merge again.
 func (b Recoverer) readMergeIntent() (intent mergeIntent, ok bool) {
 	data, err := atomicfile.ReadWithBackup(b.Path(statedir.PendingMergeFile), maxMergeIntentSize)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -198,13 +213,14 @@ func (b Recoverer) readMergeIntent() (intent mergeIntent, ok bool) {
 	return intent, ok
 }
 
-// rollBackMerge takes the box's own records of the circle up again, if a merge had retired them and put no others in their place.
+// rollBackMerge restores the box's own circle state if an interrupted merge turned it into a branch
+// without installing a replacement.
 func (b Recoverer) rollBackMerge() error {
 	if !replicadir.FileExists(b.Path(statedir.PendingMergeFile)) && !replicadir.FileExists(b.ShardPath(ident.CircleShard, statedir.SuffixPeerState)) {
 		return nil
 	}
 	circle := b.Path(ident.CircleShard.String() + "-*")
-	states, _ := statedir.Glob(circle + statedir.SuffixDB) // the patterns are good ones
+	states, _ := statedir.Glob(circle + statedir.SuffixDB) // the glob patterns are valid
 	branches, _ := statedir.Glob(circle + statedir.SuffixBranch)
 	if len(states) > 0 || len(branches) != 1 {
 		return nil
@@ -212,7 +228,8 @@ func (b Recoverer) rollBackMerge() error {
 	return atomicfile.Rename(branches[0], strings.TrimSuffix(branches[0], statedir.SuffixBranch)+statedir.SuffixDB)
 }
 
-// peerStateAssignsID reports whether fetched records of the circle are here that count this box under a number.
+// peerStateAssignsID reports whether a fetched circle state exists and assigns the replica ID id to
+// this box.
 func (b Recoverer) peerStateAssignsID(id ident.ReplicaID) (assigned bool) {
 	if !replicadir.FileExists(b.ShardPath(ident.CircleShard, statedir.SuffixPeerState)) {
 		return false
@@ -227,9 +244,10 @@ func (b Recoverer) peerStateAssignsID(id ident.ReplicaID) (assigned bool) {
 	return err == nil && assigned
 }
 
-// removeDamagedPeerStates removes fetched states that do not open. A space without one is compared later.
+// removeDamagedPeerStates removes fetched states that cannot be opened. A space without a fetched
+// state is compared later.
 func (b Recoverer) removeDamagedPeerStates() {
-	files, _ := statedir.Glob(b.Path("*" + statedir.SuffixPeerState)) // the pattern is a good one
+	files, _ := statedir.Glob(b.Path("*" + statedir.SuffixPeerState)) // the glob pattern is valid
 	for _, path := range files {
 		theirs, err := kv.Open(path)
 		if err == nil {
@@ -241,7 +259,7 @@ func (b Recoverer) removeDamagedPeerStates() {
 	}
 }
 
-// removePeerStates removes copies that were fetched and are of no use any more.
+// removePeerStates removes all fetched states once they are not needed.
 func (b Recoverer) removePeerStates() error {
 	files, err := statedir.Glob(b.Path("*" + statedir.SuffixPeerState + "*"))
 	for _, f := range files {

@@ -1,7 +1,14 @@
-// Package recovery is the steps on replicas that no raft group drives: at a start, and while one ends. They begin an era,
-// give a replica another number, make a state a branch, and put what only that has into the outbox. Each can be done
-// again after a power cut. When to take them, and whom to ask first, is for package raftnode to say.
-// DESIGN.md has a table of what happened, and which steps follow.
+// Package recovery implements the on-disk operations on replicas that no raft group is running, at
+// startup or while a replica shuts down. The operations begin a new era, assign a new replica ID,
+// turn a state into a branch, and put the changes that only a branch has into the outbox. Every
+// step can be repeated after a power cut. Package raftnode decides when to run the steps and which
+// peers to consult first. DESIGN.md has a table of failures and the steps that handle them.
+//
+// A shard is one raft group with its data, and a replica is one box's copy of a shard. An era is a
+// period of a shard's history. A new era begins when a majority of the voters is lost permanently.
+// A branch is a replica's state whose history has been abandoned. It is kept until its changes are
+// merged back. The outbox queues the box's uncommitted writes, and the journal stores them on disk.
+// A peer state is another box's state file that was fetched for comparison or as a replacement.
 package recovery
 
 import (
@@ -20,18 +27,24 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// Recoverer is what the steps need of this box: its replicas, its outboxes, and its chunks.
+// Recoverer builds and runs the recovery steps. It holds what they need from this box: its
+// replicas, its outboxes and its chunks.
 type Recoverer struct {
 	*replicadir.Folder
-	Outbox     func(ident.ShardID) *outbox.Outbox
+	// Outbox returns the outbox of a space.
+	Outbox func(ident.ShardID) *outbox.Outbox
+	// HasContent reports whether this box has the data of a file.
 	HasContent func(*manifest.Content) bool
-	// SendWrites gets the writes that were put into an outbox, except during Start.
+	// SendWrites is called with the writes that were added to an outbox, so that they are proposed.
+	// It is not called during [Recoverer.Start].
 	SendWrites func(ident.ShardID, []*outbox.PendingWrite)
-	// OnBranchCreated is told of the file of a branch that DivergedSteps has made.
+	// OnBranchCreated is called with the path of each branch that [Recoverer.DivergedSteps]
+	// creates.
 	OnBranchCreated func(path string) error
 }
 
-// JournalOwnWrites puts into the journal what this box wrote and is not settled: the log is about to go.
+// JournalOwnWrites saves this box's own unresolved writes to the journal. It is called before the
+// raft log is discarded.
 func (b Recoverer) JournalOwnWrites(shard ident.ShardID) error {
 	if shard == ident.CircleShard {
 		return nil
@@ -39,7 +52,8 @@ func (b Recoverer) JournalOwnWrites(shard ident.ShardID) error {
 	return b.Outbox(shard).PersistAll()
 }
 
-// JournalWrites puts writes into the journal, but for those that wait already, and has them sent.
+// JournalWrites saves writes to the journal and passes them to SendWrites. It skips writes that are
+// already in the outbox.
 func (b Recoverer) JournalWrites(shard ident.ShardID, ws []catalog.Write) error {
 	if shard == ident.CircleShard {
 		return nil
@@ -57,8 +71,9 @@ func (b Recoverer) JournalWrites(shard ident.ShardID, ws []catalog.Write) error 
 	return nil
 }
 
-// JournalLoggedWrites puts into the journal what the log here has and the state that was fetched has not decided: it is of
-// another era, perhaps, and the log is about to begin anew.
+// JournalLoggedWrites saves to the journal the writes that are in the local raft log but not
+// committed in the fetched state at path. That state may belong to another era, and the local log
+// is about to be reset.
 func (b Recoverer) JournalLoggedWrites(rep *replicadir.Replica, path string) error {
 	if rep.Shard == ident.CircleShard {
 		return nil
@@ -82,7 +97,9 @@ func (b Recoverer) JournalLoggedWrites(rep *replicadir.Replica, path string) err
 	return errors.Join(err, b.JournalWrites(rep.Shard, ws))
 }
 
-// writesInLog returns the writes that the log has, each behind the one before it. What has no bytes here any more was removed since.
+// writesInLog returns the writes in the replica's raft log, each made to depend on the previous
+// one. It skips writes whose file data is missing from this box, because those files have since
+// been removed.
 func (b Recoverer) writesInLog(r *replicadir.Replica) (ws []catalog.Write, err error) {
 	first, err := r.Log.FirstIndex()
 	if err != nil {
@@ -104,7 +121,8 @@ func (b Recoverer) writesInLog(r *replicadir.Replica) (ws []catalog.Write, err e
 	return ws, err
 }
 
-// WithPeerState opens the state that was fetched from another box.
+// WithPeerState opens the state of a shard that was fetched from another box, calls fn with it, and
+// closes it.
 func (b Recoverer) WithPeerState(shard ident.ShardID, fn func(*kv.Store) error) error {
 	theirs, err := kv.Open(b.ShardPath(shard, statedir.SuffixPeerState))
 	if err != nil {

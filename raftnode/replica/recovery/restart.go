@@ -7,15 +7,16 @@ import (
 	"redhen/raftnode/replica/replicadir"
 )
 
-// RestartPoint is the number, the term and the state with which a replica goes on that has no log.
+// RestartPoint is the replica ID, term and state with which a replica continues after its raft log
+// is lost.
 type RestartPoint struct {
-	ID                 ident.ReplicaID // its old number, or a new one
-	Term               uint64          // up to which it takes part in nothing; zero: that of its state
-	StatePath          string          // a file that takes the place of its state; empty: the state stays
-	MayHaveLostEntries bool            // nobody else had more: a part of what the log said may be lost
+	ID                 ident.ReplicaID // the old replica ID or a new one
+	Term               uint64          // the replica takes no part in terms up to this; 0 means its state's term
+	StatePath          string          // file that replaces the state; empty keeps the state
+	MayHaveLostEntries bool            // no other box had more, so some log entries may be lost
 }
 
-// RestartSteps put a replica whose log is lost into its place.
+// RestartSteps returns the steps that restart a replica whose raft log is lost from the point p.
 func (b Recoverer) RestartSteps(r *replicadir.Replica, p RestartPoint) (steps []func() error) {
 	if p.StatePath != "" {
 		steps = append(steps, func() error { return r.State.Replace(p.StatePath) })
@@ -23,18 +24,21 @@ func (b Recoverer) RestartSteps(r *replicadir.Replica, p RestartPoint) (steps []
 	return append(steps, r.ChangeIDSteps(p.ID, p.Term)...)
 }
 
-// DivergedSteps make a branch of a replica whose state has parted, and go on with the peer copy. A power cut before
-// the note leaves the replica as it was, one after it without its log.
+// DivergedSteps returns the steps that turn a diverged replica's state into a branch and continue
+// with the peer's state. A power cut before the log is marked as lost leaves the replica unchanged.
+// A later power cut leaves the replica without its log.
 func (b Recoverer) DivergedSteps(rep *replicadir.Replica, p RestartPoint) []func() error {
 	return append([]func() error{func() error { return b.copyStateToBranch(rep) }, rep.MarkLogLost}, b.RestartSteps(rep, p)...)
 }
 
-// copyStateToBranch makes a branch of all that a replica has. That gets a number of its own: the replica may part again
-// before it is home. What only it has is in the journal first, so that readers here never miss it.
+// copyStateToBranch copies a replica's state, with its whole raft log applied, to a new branch. The
+// branch gets its own replica ID, because the replica may diverge again before the branch is merged
+// back. Changes that only the branch has are saved to the journal first, so that readers at this
+// box never miss them.
 func (b Recoverer) copyStateToBranch(rep *replicadir.Replica) error {
 	// mutant: give way without a branch
 	id := RandomReplicaID(rep.ID)
-	path, tempPath := b.Replica(rep.Shard, id).BranchPath(), b.ShardPath(rep.Shard, statedir.SuffixPeerState)+statedir.SuffixPartialBranch // a start removes the half
+	path, tempPath := b.Replica(rep.Shard, id).BranchPath(), b.ShardPath(rep.Shard, statedir.SuffixPeerState)+statedir.SuffixPartialBranch // startup removes tempPath
 	if err := b.PrepareBranch(rep, id); err != nil {
 		return err
 	}
@@ -47,19 +51,23 @@ func (b Recoverer) copyStateToBranch(rep *replicadir.Replica) error {
 	return b.OnBranchCreated(path)
 }
 
-// RejoinSteps are for a box without which its circle went on. Its directory becomes a branch, and the peer copy
-// follows it, under a new number. After a power cut between two steps, the box asks to be let in once more.
+// RejoinSteps returns the steps for a box whose circle has continued without it. The box's circle
+// state becomes a branch, and the peer's state replaces it under a new replica ID. After a power
+// cut between two steps, the box asks to be admitted again.
 func (b Recoverer) RejoinSteps(rep *replicadir.Replica, id ident.ReplicaID) []func() error {
 	p := RestartPoint{ID: id, StatePath: b.ShardPath(rep.Shard, statedir.SuffixPeerState)}
 	return append([]func() error{
 		func() error { return b.saveCircleStateAsBranch(rep) },
-		rep.MarkLogLost, // their records and the log here are no pair: after a power cut in between, the log counts no more
+		rep.MarkLogLost, // the local log does not match the peer's state: ignore it after a power cut
 	}, b.RestartSteps(rep, p)...)
 }
 
-// saveCircleStateAsBranch makes what the circle's records here have a branch, before others take their place. After a power cut
-// in between, both are there, and the branch stays as it is: what is beside it may be the others' by then. What was
-// decided alone stands in the log, too; other entries may never have been decided, and stay behind.
+// saveCircleStateAsBranch copies the local circle state to a branch before a peer's state replaces
+// it. After a power cut in between, both the branch and a state file exist. The branch is then left
+// unchanged, because the state file may already be the peer's.
+//
+// If the replica is the only voter, its log entries count as committed and are applied first.
+// Otherwise the unapplied entries may never have been committed, and they are left out.
 func (b Recoverer) saveCircleStateAsBranch(rep *replicadir.Replica) error {
 	if replicadir.FileExists(rep.BranchPath()) {
 		return nil
@@ -69,7 +77,7 @@ func (b Recoverer) saveCircleStateAsBranch(rep *replicadir.Replica) error {
 			return err
 		}
 	}
-	tempPath := b.ShardPath(rep.Shard, statedir.SuffixPeerState) + statedir.SuffixPartialBranch // a start removes it
+	tempPath := b.ShardPath(rep.Shard, statedir.SuffixPeerState) + statedir.SuffixPartialBranch // startup removes this file
 	if _, err := rep.State.WriteSnapshot(tempPath); err != nil {
 		return err
 	}

@@ -14,10 +14,11 @@ import (
 	"redhen/raftnode/replica/replicadir"
 )
 
-// A note beside the states may be lost with its spare, or be back from another day. So a
-// start holds each against the states, which know better, before it acts on it.
+// The small intent and marker files next to the replica states may be lost together with their
+// backup copies, or may revert to an old version. The replica states are more reliable, so startup
+// checks each such file against them before acting on it.
 
-// startup is one on its way.
+// startup holds the state of one call of [Recoverer.Start].
 type startup struct {
 	Recoverer
 	diskState DiskState
@@ -25,8 +26,10 @@ type startup struct {
 	opened    map[ident.ShardID]ident.ReplicaID
 }
 
-// Start finishes what the last run left half done, and gives every replica to hold, open. That of
-// the circle's shard comes first, and Folder.Circle must read it from then on. The outboxes are loaded before.
+// Start completes the operations that the previous run left unfinished. It then opens every replica
+// and passes it to onOpen. The replica of the circle shard comes first, and
+// [replicadir.Folder.Circle] must read from that replica from then on. The outboxes must already be
+// loaded.
 func (b Recoverer) Start(diskState DiskState, onOpen func(*replicadir.Replica, replicadir.OpenResult)) error {
 	merge, err := b.MergeSteps()
 	if err != nil {
@@ -35,12 +38,13 @@ func (b Recoverer) Start(diskState DiskState, onOpen func(*replicadir.Replica, r
 	s := startup{b, diskState, onOpen, map[ident.ShardID]ident.ReplicaID{}}
 	return replicadir.RunSteps(append(merge,
 		s.removePartialBootstrap, s.markUsedIDsLost, s.removeSupersededReplicas,
-		func() error { return atomicfile.SyncDir(b.Dir) }, // what an earlier run did to them is on the disk before anything builds on it
+		func() error { return atomicfile.SyncDir(b.Dir) }, // make earlier runs' renames durable before relying on them
 		s.openReplicas, s.openMissingSpaceReplicas, s.removeSupersededBackups))
 }
 
+// openReplicas removes leftover snapshot files and opens every replica that has a state file.
 func (b startup) openReplicas() error {
-	snapshots, _ := statedir.Glob(b.Path("*" + statedir.SuffixDB + statedir.SuffixSnapshot + "*")) // the pattern is right
+	snapshots, _ := statedir.Glob(b.Path("*" + statedir.SuffixDB + statedir.SuffixSnapshot + "*")) // the glob pattern is valid
 	for _, path := range snapshots {
 		os.Remove(path)
 	}
@@ -54,7 +58,7 @@ func (b startup) openReplicas() error {
 	return err
 }
 
-// openReplica opens a replica, and makes up for notes that it lacks.
+// openReplica opens a replica, and compensates for missing intent and marker files.
 func (b startup) openReplica(shard ident.ShardID, id ident.ReplicaID) error {
 	if b.opened[shard] != 0 {
 		return fmt.Errorf("two replicas of shard %s", shard)
@@ -79,20 +83,21 @@ func (b startup) openReplica(shard ident.ShardID, id ident.ReplicaID) error {
 	return b.MarkIDUsed(shard, id)
 }
 
-// openMissingCircleReplica opens the replica of the circle's shard whose state file is gone, where other files tell its number.
+// openMissingCircleReplica opens the replica of the circle shard if its state file is missing and
+// other files reveal its replica ID.
 func (b startup) openMissingCircleReplica() error {
 	states, err := b.FindReplicas(statedir.SuffixDB)
 	if err != nil || slices.ContainsFunc(states, func(f *replicadir.Replica) bool { return f.Shard == ident.CircleShard }) {
 		return err
 	}
 	id := b.HighestUsedID(ident.CircleShard)
-	backups, _ := b.FindReplicas(statedir.SuffixDB + statedir.SuffixStateBackup) // it was read a moment ago
+	backups, _ := b.FindReplicas(statedir.SuffixDB + statedir.SuffixStateBackup) // the directory was readable a moment ago
 	for _, f := range backups {
 		if f.Shard == ident.CircleShard {
 			id = max(id, f.ID)
 		}
 	}
-	if term, _ := b.Log.ShardStorage(ident.CircleShard).Term(1); id == 0 && term == 1 { // only the founder has the first entry
+	if term, _ := b.Log.ShardStorage(ident.CircleShard).Term(1); id == 0 && term == 1 { // only the circle's first replica has the first entry
 		id = 1
 	}
 	// mutant: a missing state was never there
@@ -102,12 +107,13 @@ func (b startup) openMissingCircleReplica() error {
 	return b.openMissingReplica(ident.CircleShard, id)
 }
 
-// openMissingSpaceReplicas does so for the spaces that are placed here, and of which the log has something. Those of
-// which it has nothing are left for later: they may have been given up.
+// openMissingSpaceReplicas opens the replicas of spaces whose state files are missing, if they are
+// placed on this box and the raft log has entries for them. Spaces without log entries are left for
+// later, because their replicas may have been removed on purpose.
 func (b startup) openMissingSpaceReplicas() error {
 	for _, shard := range b.Log.Shards() {
 		var p circlestate.Placement
-		_ = b.Circle.ViewCircleState(func(v circlestate.View) error { // without a circle there is none
+		_ = b.Circle.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no placements
 			p, _ = v.Placement(shard)
 			return nil
 		})
@@ -125,14 +131,15 @@ func (b startup) openMissingSpaceReplicas() error {
 }
 
 func (b startup) openMissingReplica(shard ident.ShardID, id ident.ReplicaID) error {
-	if err := errors.Join(atomicfile.RemoveWithBackup(b.ShardPath(shard, statedir.SuffixPendingEra)), b.MarkIDUsed(shard, id)); err != nil { // without a state no era begins
+	if err := errors.Join(atomicfile.RemoveWithBackup(b.ShardPath(shard, statedir.SuffixPendingEra)), b.MarkIDUsed(shard, id)); err != nil { // no era can begin without a state
 		return err
 	}
 	return b.openReplica(shard, id)
 }
 
-// removePartialBootstrap removes what is left of a founding that was cut short, so that it can be done again. Until the
-// last step the disk says DiskPartialBootstrap.
+// removePartialBootstrap removes the files left by an interrupted attempt to create a circle, so
+// that the attempt can be repeated. The disk is classified as [DiskPartialBootstrap] until the last
+// step.
 func (b startup) removePartialBootstrap() error {
 	if b.diskState != DiskPartialBootstrap {
 		return nil
@@ -154,7 +161,8 @@ func (b startup) removePartialBootstrap() error {
 	return atomicfile.Remove(state)
 }
 
-// markUsedIDsLost notes that a box has lost the numbers which it has used, before the circle's shard is here again and hides it.
+// markUsedIDsLost writes a marker file if the box has lost its record of the replica IDs that it
+// has used. It must run before the circle shard is restored, which would hide the loss.
 func (b startup) markUsedIDsLost() error {
 	states, err := b.FindReplicas(statedir.SuffixDB)
 	if err != nil || b.diskState != DiskHasCircle || len(states) > 0 && states[0].Shard == ident.CircleShard || b.HighestUsedID(ident.CircleShard) > 0 {
@@ -163,8 +171,8 @@ func (b startup) markUsedIDsLost() error {
 	return atomicfile.Replace(b.Path(statedir.ReplicaIDsLostFile), []byte("this box does not know which numbers it has used\n"))
 }
 
-// removeSupersededReplicas removes the states of replicas that were given up, and that another one has followed already: the
-// power went before they were gone.
+// removeSupersededReplicas removes the states of abandoned replicas that already have a successor
+// with a higher ID. Such states remain if the power failed before they were removed.
 func (b startup) removeSupersededReplicas() error {
 	states, err := b.FindReplicas(statedir.SuffixDB)
 	last := map[ident.ShardID]ident.ReplicaID{}
@@ -180,7 +188,8 @@ func (b startup) removeSupersededReplicas() error {
 	return err
 }
 
-// removeSupersededBackups removes the copies of replicas that another has followed.
+// removeSupersededBackups removes the backup copies of replicas that have been replaced by another
+// replica.
 func (b startup) removeSupersededBackups() error {
 	backups, err := b.FindReplicas(statedir.SuffixDB + statedir.SuffixStateBackup)
 	for _, f := range backups {

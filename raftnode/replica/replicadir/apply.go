@@ -12,14 +12,15 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// Apply applies the next entry, and returns the change of membership or the result that it brought, if any.
+// Apply applies the next raft entry to the state. It returns the membership change or the result
+// that the entry produced, if any.
 func (r *Replica) Apply(e *pb.Entry) (cc *pb.ConfChangeV2, res entry.Result, err error) {
 	switch e.GetType() {
 	case pb.EntryConfChange, pb.EntryConfChangeV2:
 		cc, err = r.applyConfChange(e)
 		return cc, res, err
 	}
-	if len(e.GetData()) == 0 { // a new leader's first entry
+	if len(e.GetData()) == 0 { // a new leader's empty first entry
 		return nil, res, r.State.Apply(e.GetIndex(), e.GetTerm(), func(kv.Writer) error { return nil })
 	}
 	body, err := entry.Decode(e.GetData())
@@ -49,8 +50,9 @@ func (r *Replica) applyConfChange(e *pb.Entry) (*pb.ConfChangeV2, error) {
 	return cc, nil
 }
 
-// ApplyLogTail applies all that stands in the log, committed or not. Nobody is told: what the
-// log has may be in one house alone, while its members say two. Whoever waits asks again.
+// ApplyLogTail applies all remaining entries of the raft log, whether or not they are committed.
+// Waiting callers are not notified, because an entry may exist in only one house although the
+// membership implies two. These callers propose their writes again.
 func (r *Replica) ApplyLogTail() error {
 	return r.ForEachUnappliedEntry(func(e *pb.Entry) error {
 		_, _, err := r.Apply(e)
@@ -58,7 +60,8 @@ func (r *Replica) ApplyLogTail() error {
 	})
 }
 
-// ReplayIntoBackup is a kv.ReplayFunc with this replica's log. It ends with ctx.
+// ReplayIntoBackup implements [kv.ReplayFunc] with this replica's raft log. It stops when ctx is
+// done.
 func (r *Replica) ReplayIntoBackup(ctx context.Context, backup *kv.Store, upTo uint64) error {
 	o, err := r.WithState(backup)
 	if err != nil {
@@ -75,7 +78,8 @@ func (r *Replica) ReplayIntoBackup(ctx context.Context, backup *kv.Store, upTo u
 	})
 }
 
-// ForceApply applies an entry that stands in no log. It sets the membership, and does whatever also does.
+// ForceApply applies an entry that is in no raft log. The entry sets the membership to m and calls
+// also in the same transaction.
 func (r *Replica) ForceApply(at entry.Position, m confstate.Membership, also func(kv.Writer) error) error {
 	err := r.State.Apply(at.Index, at.Term, func(tx kv.Writer) error {
 		if err := m.Write(tx); err != nil {

@@ -10,17 +10,18 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// OpenResult is how Open found a replica. Raft may run only on one that lacks neither state nor log.
+// OpenResult describes the condition in which [Folder.Open] found a replica. Raft may run only on a
+// replica that has both its state and its log.
 type OpenResult struct {
-	StateMissing bool // its state is empty, and has to come from another box
-	LogLost      bool // it does not know what it has promised
+	StateMissing bool // the state is empty and must be fetched from another box
+	LogLost      bool // the replica does not know what it voted for or acknowledged
 
-	StateRestored   bool     // the state was damaged, and nothing of it is lost
-	RestoreErr      error    // why what this box has of a damaged state could not be used
-	SalvagedReplica *Replica // what could be read of it, in a file without a name; nil: nothing. The caller closes its State
+	StateRestored   bool     // the state was damaged and has been restored without loss
+	RestoreErr      error    // why a damaged state could not be restored from local data
+	SalvagedReplica *Replica // readable part of a damaged state, in an unlinked file, or nil; caller closes its State
 }
 
-// replicaOpener is a replica while it is opened.
+// replicaOpener holds a replica while it is being opened.
 type replicaOpener struct {
 	*Replica
 	OpenResult
@@ -28,20 +29,24 @@ type replicaOpener struct {
 	openStore func(path string) (*kv.Store, error) // kv.Open or kv.OpenLazy
 }
 
-// Open opens a replica, or makes an empty one. It restores a damaged state, and finishes what a power cut has left half done.
-// Pooled is nil unless no box has a good state of the shard. Then it is the damaged files of all others, which are read, too.
+// Open opens a replica, or creates an empty one. It restores a damaged state, and completes
+// operations that a power cut interrupted.
+//
+// peerFiles is nil unless no box has an intact state of the shard. In that case it lists the
+// damaged state files of all other boxes, which are used for the restore too.
 func (f *Folder) Open(shard ident.ShardID, id ident.ReplicaID, peerFiles []string) (*Replica, OpenResult, error) {
 	return f.openReplica(&replicaOpener{Replica: f.Replica(shard, id), peerFiles: peerFiles, openStore: kv.Open})
 }
 
-// OpenLazy is Open for a start. It does not read all of a space's large state (kv.OpenLazy), if the replica just goes on.
+// OpenLazy is the variant of [Folder.Open] for startup. If the replica of a space can simply
+// continue, it does not read all of a large state file (see [kv.OpenLazy]).
 func (f *Folder) OpenLazy(shard ident.ShardID, id ident.ReplicaID) (*Replica, OpenResult, error) {
 	if shard == ident.CircleShard {
 		return f.Open(shard, id, nil)
 	}
 	r, result, err := f.openReplica(&replicaOpener{Replica: f.Replica(shard, id), openStore: kv.OpenLazy})
 	if err == nil && !r.State.IsFullyVerified() && (result.LogLost || result.StateMissing || r.Members().ReplicaOnBox(f.Box) > id) {
-		r.State.Close() // nothing waits to be written
+		r.State.Close() // there is nothing to flush
 	} else if !errors.Is(err, kv.ErrDamaged) {
 		return r, result, err
 	}
@@ -65,7 +70,8 @@ func (f *Folder) openReplica(r *replicaOpener) (*Replica, OpenResult, error) {
 	return nil, OpenResult{}, fmt.Errorf("shard %s: %w", r.Shard, err)
 }
 
-// openState opens the state file, or what takes its place. A replica that gets none is stateless, with an empty one.
+// openState opens the state file, and restores it if it is damaged or missing. If that fails, the
+// replica gets an empty state and StateMissing is set.
 func (r *replicaOpener) openState() (err error) {
 	missing := !FileExists(r.Path) && (r.ID <= r.folder.HighestUsedID(r.Shard) || r.LastLogPosition().Index > 0)
 	cause := errors.New("it is missing")
@@ -98,28 +104,29 @@ func (r *replicaOpener) openState() (err error) {
 	return nil
 }
 
-// closeIfOutdated closes a state of which the log or the files beside it know that there was a later one, and returns
-// kv.ErrDamaged. An empty one is removed.
+// closeIfOutdated closes the state and returns [kv.ErrDamaged] if the raft log, the backup copy or
+// a marker file shows that a later state once existed. It also removes such a state if it is empty.
 func (r *Replica) closeIfOutdated() error {
 	at, backup := r.AppliedPosition(), claimedPosition(r.backupPath())
 	switch {
 	case at.Index == 0 && (!r.logReachesBackTo(0) || backup.Index > 0 || r.isMarkedLogLost()):
 		return errors.Join(fmt.Errorf("%w: it is empty", kv.ErrDamaged), r.State.Close(), atomicfile.Remove(r.Path))
-	case r.isMarkedLogLost() || r.hasResetMarker(at.Index): // the log says nothing of it
+	case r.isMarkedLogLost() || r.hasResetMarker(at.Index): // the log says nothing about this state
 	case !r.logReachesBackTo(at.Index), backup.Index > at.Index && r.logHasEntry(backup):
 		return errors.Join(fmt.Errorf("%w: it is back at entry %d", kv.ErrDamaged, at.Index), r.State.Close())
 	}
 	return nil
 }
 
-// reconcileLog goes on with a reset of the log that a power cut may have ended: the
-// state has its new first index, the log not yet. It says what is wrong otherwise:
+// reconcileLog checks that the raft log continues the state. It completes a log reset that a power
+// cut interrupted, where the state already has its new index and the log does not. It records any
+// other mismatch in the [OpenResult]:
 //
-//   - A log that ends before the state has lost what it promised, and its votes with
-//     it: the replica must not go on. So it is, for ever, with one that was found so
-//     earlier, or whose log and state are both gone.
-//   - A state that ends before the log begins is not the one that the log continues
-//     (it was set aside as damaged, and a power cut came before another house sent one).
+//   - A log that ends before the state has lost acknowledged entries and votes, so the replica must
+//     not continue. The same holds permanently for a replica that was marked this way earlier, or
+//     that has lost both its log and its state.
+//   - A state that ends before the log begins is not the state that the log continues. This happens
+//     if the state was quarantined and the power failed before another house sent a new one.
 func (r *replicaOpener) reconcileLog() error {
 	index, term := r.State.Applied()
 	first, err := r.Log.FirstIndex()

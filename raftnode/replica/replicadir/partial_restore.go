@@ -20,11 +20,13 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// A state of which only a part could be read is repaired, and gets all that the log has. It is not what the
-// entries led to: where no other box has a state it becomes the state all the same, and a note names what is
-// lost. Else it stands in (OpenResult.SalvagedReplica).
+// If only part of a state can be read, that part is repaired and the whole raft log is applied to
+// it. The result is not the state that the entries originally produced. If no other box has a state
+// of the shard, the result becomes the replica's state anyway, and a loss report lists what is
+// missing. Otherwise it is used only as a temporary substitute (see [OpenResult.SalvagedReplica]).
 
-// restorePartially goes on with a file that was salvaged.
+// restorePartially repairs the incompletely salvaged state file at path. It then uses the result
+// either as the replica's state or as a temporary substitute.
 func (r *replicaOpener) restorePartially(path string) error {
 	state, err := kv.Open(path)
 	if err != nil {
@@ -48,14 +50,16 @@ func (r *replicaOpener) restorePartially(path string) error {
 	})
 }
 
-// partialRestore is a state that is being repaired.
+// partialRestore holds the state of one repair of an incompletely salvaged state file.
 type partialRestore struct {
 	opener       *replicaOpener
-	salvagedAt   entry.Position // where it was read
+	salvagedAt   entry.Position // applied position of the salvaged state
 	lostItems    []string
 	isSoleHolder bool // no other box has a state of the shard
 }
 
+// repair makes the salvaged records consistent, applies the raft log to them, and writes the
+// resulting membership.
 func (p *partialRestore) repair(tx kv.Writer) error {
 	r := p.opener
 	m, err := confstate.Read(tx)
@@ -68,7 +72,7 @@ func (p *partialRestore) repair(tx kv.Writer) error {
 	} else if p.lostItems, err = r.folder.Applier.CircleStateMachine.Repair(tx, max(p.salvagedAt.Index, 1), r.folder.Box, nil); err != nil {
 		return err
 	}
-	first, _ := r.Log.FirstIndex() // Entries tells of a log that does not answer
+	first, _ := r.Log.FirstIndex() // ForEachEntry reports a log that cannot be read
 	if err := r.ForEachEntry(max(first, p.salvagedAt.Index+1), func(e *pb.Entry) error { return p.applyEntry(tx, &m, e) }); err != nil {
 		return err
 	}
@@ -83,7 +87,8 @@ func (p *partialRestore) repair(tx kv.Writer) error {
 	return m.Write(tx)
 }
 
-// applyEntry does what an entry can still do: what it builds on may be lost.
+// applyEntry applies as much of an entry as is still possible. The records that the entry depends
+// on may be lost.
 func (p *partialRestore) applyEntry(tx kv.Writer, m *confstate.Membership, e *pb.Entry) error {
 	if cc, _ := confstate.DecodeConfChange(e); cc != nil {
 		if next, err := m.ApplyChange(cc, e.GetIndex()); err == nil {
@@ -93,7 +98,7 @@ func (p *partialRestore) applyEntry(tx kv.Writer, m *confstate.Membership, e *pb
 	}
 	for _, w := range entry.ExtractStandaloneWrites(e) {
 		if w.Level == catalog.Level && w.Op.If == (catalog.Condition{}) {
-			w.EarlyAck = true // it stays in sight without its directory
+			w.EarlyAck = true // keeps the result visible even if its directory is lost
 		}
 		if _, err := catalog.Apply(tx, e.GetIndex(), w, nil); err != nil {
 			return err
@@ -110,7 +115,9 @@ func (p *partialRestore) applyEntry(tx kv.Writer, m *confstate.Membership, e *pb
 	return err
 }
 
-// finishCircleState refuses records whose roster is not the last that this box knew, and has those of a box without friends name all that it holds.
+// finishCircleState rejects a salvaged circle state whose roster is not the last one that this box
+// knew. If the box is the only member of its circle, the method also makes the circle state list
+// every replica that the box holds.
 func (p *partialRestore) finishCircleState(tx kv.Writer, m *confstate.Membership) error {
 	f, v := p.opener.folder, p.opener.folder.Applier.CircleStateMachine.View(tx)
 	boxes, known := v.Roster(), f.Circle.OtherMembers()
@@ -134,26 +141,30 @@ func (p *partialRestore) finishCircleState(tx kv.Writer, m *confstate.Membership
 	return errors.Join(err, err2)
 }
 
-// The note that a state was restored in part has a line with the time, then one for each
-// thing that is lost. While it stands no garbage goes, which a lost record may have named.
+// maxLossReportSize limits the size of a loss report, the file that records that a state was only
+// partly restored. Its first line is a timestamp, and each further line names one lost item.
+// Garbage collection is suspended while the file exists, because a lost record may have referred to
+// any chunk.
 const maxLossReportSize = 64 << 20 // bytes
 
+// writeLossReport writes the shard's loss report, adding lost to the items that it already lists.
 func (r *Replica) writeLossReport(lost []string) error {
 	_, before := r.folder.ReadLossReport(r.Shard)
 	lost = slices.Compact(slices.Sorted(slices.Values(append(lost, before...))))
 	return atomicfile.Replace(r.folder.ShardPath(r.Shard, statedir.SuffixLossReport), fmt.Appendf(nil, "%d\n%s", r.folder.Now().UnixMilli(), strings.Join(lost, "\n")))
 }
 
-// ReadLossReport returns when a state of a shard was restored in part, and what was lost. A note that cannot be read
-// names nothing, and holds all the same.
+// ReadLossReport returns when the state of a shard was partly restored, and what was lost. An
+// unreadable report yields no items, but still suspends garbage collection.
 func (f *Folder) ReadLossReport(shard ident.ShardID) (when string, lost []string) {
 	b, _ := atomicfile.Read(f.ShardPath(shard, statedir.SuffixLossReport), maxLossReportSize)
 	when, rest, _ := strings.Cut(string(b), "\n")
 	return when, strings.FieldsFunc(rest, func(r rune) bool { return r == '\n' })
 }
 
-// useSalvagedState has a state that was restored in part answer for this replica, unless nothing of it could be read:
-// programs would take an empty list for the truth.
+// useSalvagedState makes a partly restored state serve as the temporary substitute for this
+// replica. It does not do so if nothing of the state was readable, because clients would take an
+// empty directory listing for the truth.
 func (r *replicaOpener) useSalvagedState(state *kv.Store, readable bool) error {
 	o, err := r.WithState(state)
 	if err == nil && !readable {
@@ -169,9 +180,9 @@ func (r *replicaOpener) useSalvagedState(state *kv.Store, readable bool) error {
 	return nil
 }
 
-// placementEra is the era of a shard as far as the directory tells.
+// placementEra returns the era of a shard according to its placement in the circle state.
 func (f *Folder) placementEra(shard ident.ShardID) (era uint64) {
-	_ = f.Circle.ViewCircleState(func(v circlestate.View) error { // without a circle there is one
+	_ = f.Circle.ViewCircleState(func(v circlestate.View) error { // without a circle, the era is 0
 		p, _ := v.Placement(shard)
 		era = p.Era
 		return nil

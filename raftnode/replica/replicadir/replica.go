@@ -17,20 +17,22 @@ import (
 	"redhen/raftnode/storage/raftlog"
 )
 
-// Replica is the files of one replica. One goroutine at a time may change it, and any number read.
+// Replica gives access to the files of one replica. Only one goroutine at a time may modify it, but
+// any number may read it.
 type Replica struct {
 	Shard   ident.ShardID
 	ID      ident.ReplicaID
-	Path    string           // of the state; its notes have endings behind that
-	State   *kv.Store        // nil until it is opened
-	Log     *raftlog.Storage // the same
+	Path    string           // of the state file; marker files add a suffix to it
+	State   *kv.Store        // nil until the replica is opened
+	Log     *raftlog.Storage // nil until the replica is opened
 	Applier entry.Applier
 
 	folder  *Folder
 	members atomic.Pointer[confstate.Membership]
 }
 
-// OpenWithoutRepair opens the files as they are, and mends nothing; Folder.Open does. The log is there after an error, too.
+// OpenWithoutRepair opens the replica's files as they are. Unlike [Folder.Open], it repairs
+// nothing. The Log field is set even if an error is returned.
 func (r *Replica) OpenWithoutRepair() (err error) {
 	r.Log = r.folder.Log.ShardStorage(r.Shard)
 	if r.State, err = kv.Open(r.Path); err != nil {
@@ -42,7 +44,8 @@ func (r *Replica) OpenWithoutRepair() (err error) {
 	return nil
 }
 
-// WithState returns a replica with this one's log and another state, which its caller closes.
+// WithState returns a replica that shares this replica's raft log but uses another state. The
+// caller remains responsible for closing that state.
 func (r *Replica) WithState(state *kv.Store) (*Replica, error) {
 	o := r.folder.Replica(r.Shard, r.ID)
 	o.Log, o.State = r.Log, state
@@ -57,27 +60,27 @@ func (r *Replica) loadMembers() error {
 	})
 }
 
-// Members returns the membership after the last entry that was applied. Nobody changes it.
+// Members returns the membership as of the last applied entry. The caller must not modify it.
 func (r *Replica) Members() *confstate.Membership { return r.members.Load() }
 
-// AppliedIndex returns the index of that entry.
+// AppliedIndex returns the index of the last applied entry.
 func (r *Replica) AppliedIndex() uint64 { return r.AppliedPosition().Index }
 
-// AppliedPosition returns its position.
+// AppliedPosition returns the index and term of the last applied entry.
 func (r *Replica) AppliedPosition() (end entry.Position) {
 	end.Index, end.Term = r.State.Applied()
 	return end
 }
 
-// LastLogPosition returns the position of the last entry of the log.
+// LastLogPosition returns the index and term of the last entry in the raft log.
 func (r *Replica) LastLogPosition() (end entry.Position) {
 	end.Index, _ = r.Log.LastIndex()
 	end.Term = r.termAt(end.Index)
 	return end
 }
 
-// termAt returns the term of an entry of the log, that of the state's own when the
-// log has forgotten it.
+// termAt returns the term of a log entry. If the log does not have the entry, it returns the term
+// of the last applied entry.
 func (r *Replica) termAt(index uint64) uint64 {
 	term, err := r.Log.Term(index)
 	if err != nil {
@@ -86,7 +89,8 @@ func (r *Replica) termAt(index uint64) uint64 {
 	return term
 }
 
-// LogContinuesState reports whether the log here joins the state: it has the state's last entry, or begins right behind it.
+// LogContinuesState reports whether the raft log connects to the state. The log must contain the
+// last applied entry or begin directly after it.
 func (r *Replica) LogContinuesState() bool {
 	index, term := r.State.Applied()
 	first, err := r.Log.FirstIndex()
@@ -94,15 +98,15 @@ func (r *Replica) LogContinuesState() bool {
 	return errors.Join(err, err2) == nil && first <= index+1 && last >= index && r.termAt(index) == term
 }
 
-// IsSoleVoter reports whether the replica is the only voter, by what it has applied.
+// IsSoleVoter reports whether the replica is the only voter in its applied membership.
 func (r *Replica) IsSoleVoter() bool { return r.Members().IsSoleVoter(r.ID) }
 
-// ForEachUnappliedEntry calls fn with the entries of the log beyond the state, in order.
+// ForEachUnappliedEntry calls fn for each log entry after the last applied one, in order.
 func (r *Replica) ForEachUnappliedEntry(fn func(*pb.Entry) error) error {
 	return r.ForEachEntry(r.AppliedIndex()+1, fn)
 }
 
-// ForEachEntry calls fn with the entries of the log from an index on, in order.
+// ForEachEntry calls fn for each log entry from the index next onward, in order.
 func (r *Replica) ForEachEntry(next uint64, fn func(*pb.Entry) error) error {
 	last, err := r.Log.LastIndex()
 	if err != nil {
@@ -123,12 +127,12 @@ func (r *Replica) ForEachEntry(next uint64, fn func(*pb.Entry) error) error {
 	return nil
 }
 
-// BranchPath is where the state lies once it has become a branch.
+// BranchPath returns the path that the state file has once it has become a branch.
 func (r *Replica) BranchPath() string {
 	return strings.TrimSuffix(r.Path, statedir.SuffixDB) + statedir.SuffixBranch
 }
 
-// ConvertToBranch closes the state, and makes it a branch.
+// ConvertToBranch closes the state and turns it into a branch.
 func (r *Replica) ConvertToBranch() error {
 	if err := errors.Join(r.folder.MarkIDUsed(r.Shard, r.ID), r.State.Close()); err != nil {
 		return err
@@ -136,7 +140,7 @@ func (r *Replica) ConvertToBranch() error {
 	return errors.Join(atomicfile.Remove(r.backupPath()), atomicfile.Rename(r.Path, r.BranchPath()), atomicfile.Remove(r.logLostMarkerPath()))
 }
 
-// RemoveFiles removes a closed state with its notes.
+// RemoveFiles deletes a closed state file, together with its backup copy and marker files.
 func (r *Replica) RemoveFiles() error {
 	files, err := statedir.Glob(r.Path + "*")
 	for _, f := range files {

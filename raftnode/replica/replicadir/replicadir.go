@@ -1,6 +1,13 @@
-// Package replicadir is what a replica has on disk, and in which order that changes: a state file, notes beside it, and a part
-// of the box's raft log. Every change is made of steps that can be done again after a power cut. Nothing here runs
-// by itself or talks to another box. DESIGN.md lists the files.
+// Package replicadir manages the on-disk data of replicas, and the order in which that data
+// changes. A replica is one box's copy of a shard, which is a raft group with its data. On disk it
+// consists of a state file, small marker files next to it, and a part of the box's raft log.
+//
+// Every change consists of steps that can be repeated after a power cut. The package runs nothing
+// in the background and does not communicate with other boxes. DESIGN.md lists the files.
+//
+// The membership of a shard lists its replicas and voters. An era is a period of a shard's history,
+// and a branch is a state whose history has been abandoned. To salvage a damaged file is to recover
+// its readable parts.
 package replicadir
 
 import (
@@ -20,9 +27,10 @@ import (
 	"redhen/raftnode/storage/raftlog"
 )
 
-// Folder is where a box keeps its replicas. All fields are needed.
+// Folder is the directory in which a box stores its replicas, with the dependencies needed to open
+// them. All fields are required.
 type Folder struct {
-	Dir     string // shards/, below the state directory
+	Dir     string // shards/ in the state directory
 	Log     *raftlog.Log
 	Box     ident.BoxID
 	Applier entry.Applier
@@ -31,29 +39,34 @@ type Folder struct {
 	Now     func() time.Time
 }
 
-// CircleInfo is what the box knows of its circle. A damaged state is restored with it.
+// CircleInfo provides what the box knows about its circle. It is used to restore a damaged state.
 type CircleInfo interface {
 	ViewCircleState(func(circlestate.View) error) error
-	// OtherMembers returns the other boxes, also while the directory cannot be read.
+	// OtherMembers returns the other boxes of the circle. It works even while the circle state is
+	// unreadable.
 	OtherMembers() []ident.BoxID
-	// IsSoleHolder reports whether it is sure that no other box holds a space that has these members here.
+	// IsSoleHolder reports whether it is certain that no other box holds a replica of the space,
+	// given the membership in the local state.
 	IsSoleHolder(ident.ShardID, confstate.Membership) bool
 }
 
-// Path returns that of a file in the folder; package statedir has the names.
+// Path returns the path of the named file in the directory. Package statedir defines the file
+// names.
 func (f *Folder) Path(name string) string { return filepath.Join(f.Dir, name) }
 
-// ShardPath returns that of a file which belongs to a shard, whichever replica of it is here.
+// ShardPath returns the path of a file that belongs to a shard rather than to one particular
+// replica of it.
 func (f *Folder) ShardPath(shard ident.ShardID, suffix string) string {
 	return f.Path(shard.String() + suffix)
 }
 
-// Replica returns a replica that is not open, and need not exist.
+// Replica returns a handle for a replica. The replica is not opened and need not exist.
 func (f *Folder) Replica(shard ident.ShardID, id ident.ReplicaID) *Replica {
 	return &Replica{Shard: shard, ID: id, Path: f.ShardPath(shard, fmt.Sprint("-", uint64(id), statedir.SuffixDB)), Applier: f.Applier, folder: f}
 }
 
-// FindReplicas returns the replicas that have a file with an ending, not open; the circle's come first.
+// FindReplicas returns unopened handles for the replicas that have a file with the given suffix.
+// Replicas of the circle shard come first.
 func (f *Folder) FindReplicas(suffix string) (found []*Replica, _ error) {
 	files, err := os.ReadDir(f.Dir)
 	for _, file := range files {
@@ -66,7 +79,8 @@ func (f *Folder) FindReplicas(suffix string) (found []*Replica, _ error) {
 	return found, err
 }
 
-// ParseStateFileName returns whose state a file is.
+// ParseStateFileName returns the shard and the replica ID in the name of a state file. ok is false
+// for any other name.
 func ParseStateFileName(name string) (shard ident.ShardID, id ident.ReplicaID, ok bool) {
 	base, isDB := strings.CutSuffix(name, statedir.SuffixDB)
 	s, r, cut := strings.Cut(base, "-")
@@ -81,13 +95,13 @@ func ParseStateFileName(name string) (shard ident.ShardID, id ident.ReplicaID, o
 	return shard, ident.ReplicaID(num), err == nil && num > 0
 }
 
-// FileExists reports whether there is a file.
+// FileExists reports whether a file exists at path.
 func FileExists(path string) bool {
 	_, err := os.Stat(path)
 	return err == nil
 }
 
-// RunSteps does one step after the other, up to the first that goes wrong.
+// RunSteps runs the steps in order and stops at the first error.
 func RunSteps(steps []func() error) error {
 	for _, step := range steps {
 		if err := step(); err != nil {

@@ -15,10 +15,12 @@ import (
 	"redhen/raftnode/storage/raftlog"
 )
 
-// A replica's number stands for what it has promised in raft. So none is used twice, and one whose log is lost is noted as that.
+// A replica ID stands for the votes and acknowledgments that the replica has given in raft. An ID
+// is therefore never reused, and a replica whose raft log is lost is marked as such on disk.
 
-// MarkIDUsed notes durably that the replica, and all before it, are never to begin
-// here again as if they were new: they may have promised something.
+// MarkIDUsed durably records that the replica ID id, and all lower ones, have been used at this
+// box. Such a replica must never start here again as if it were new, because it may have voted or
+// acknowledged entries.
 func (f *Folder) MarkIDUsed(shard ident.ShardID, id ident.ReplicaID) error {
 	if id <= f.HighestUsedID(shard) {
 		return nil
@@ -26,7 +28,8 @@ func (f *Folder) MarkIDUsed(shard ident.ShardID, id ident.ReplicaID) error {
 	return atomicfile.WriteWithBackup(f.ShardPath(shard, statedir.SuffixUsedReplicaID), binary.BigEndian.AppendUint64(nil, uint64(id)))
 }
 
-// HighestUsedID returns the highest number that was noted for a shard, zero when none was.
+// HighestUsedID returns the highest replica ID that is recorded as used for a shard, or zero if
+// there is none.
 func (f *Folder) HighestUsedID(shard ident.ShardID) ident.ReplicaID {
 	b, err := atomicfile.ReadWithBackup(f.ShardPath(shard, statedir.SuffixUsedReplicaID), 8)
 	if err != nil || len(b) != 8 {
@@ -35,20 +38,22 @@ func (f *Folder) HighestUsedID(shard ident.ShardID) ident.ReplicaID {
 	return ident.ReplicaID(binary.BigEndian.Uint64(b))
 }
 
-// RepairUsedID makes the note of used numbers that of the replica which is here, unless it is known to be right.
-// One that is too low would let a replica vote twice; one that is too high would let none begin.
+// RepairUsedID sets the highest used replica ID to that of r, unless the recorded value is known to
+// be correct. A value that is too low would let a replica vote twice. A value that is too high
+// would prevent any replica from starting.
 func (f *Folder) RepairUsedID(r *Replica) {
 	path := f.ShardPath(r.Shard, statedir.SuffixUsedReplicaID)
 	if _, ok := atomicfile.ReadVerified(path, 8); ok && f.HighestUsedID(r.Shard) >= r.ID {
 		return
 	}
 	if err := atomicfile.WriteWithBackup(path, binary.BigEndian.AppendUint64(nil, uint64(r.ID))); err != nil {
-		f.Logger.Warn("note of used numbers", "shard", r.Shard, "err", err) // a full disk: the next start tries again
+		f.Logger.Warn("note of used numbers", "shard", r.Shard, "err", err) // probably a full disk; the next start retries
 	}
 }
 
-// MarkLogLost notes durably that the votes of this replica are lost: after the next
-// start its log may look like that of one that never had any.
+// MarkLogLost durably records that the replica has lost its raft log, and with it its votes.
+// Without this marker, the log could look after the next start like that of a replica that never
+// voted.
 func (r *Replica) MarkLogLost() error {
 	if r.isMarkedLogLost() {
 		return nil
@@ -63,10 +68,12 @@ func (r *Replica) isMarkedLogLost() bool {
 
 func (r *Replica) logLostMarkerPath() string { return r.Path + statedir.SuffixLogLost }
 
-// DiscardLog empties the log of a shard and waits for it: a Storage taken before is another one than the shard has afterwards.
+// DiscardLog discards the raft log of a shard and waits until that is done. A [raftlog.Storage]
+// obtained earlier is not the one that the shard uses afterwards.
 func (f *Folder) DiscardLog(shard ident.ShardID) error { return f.discardLogAtTerm(shard, 0) }
 
-// discardLogAtTerm is DiscardLog that leaves a term up to which the replica takes part in nothing; zero: none.
+// discardLogAtTerm is like [Folder.DiscardLog], but also records a term up to which the replica
+// takes no part in raft. A term of zero records nothing.
 func (f *Folder) discardLogAtTerm(shard ident.ShardID, term uint64) error {
 	done := make(chan error, 1)
 	w := raftlog.Write{Shard: shard, DeleteShard: true, Done: func(err error) { done <- err }}
@@ -77,8 +84,9 @@ func (f *Folder) discardLogAtTerm(shard ident.ShardID, term uint64) error {
 	return <-done
 }
 
-// ChangeIDSteps returns the steps that close the state, move it to a number, and have its log begin anew
-// behind it, in a term (zero: that of the state).
+// ChangeIDSteps returns the steps that close the state, move it to the replica ID id, and restart
+// the raft log after the state's last entry. The log restarts in the given term, or in the state's
+// term if term is zero.
 func (r *Replica) ChangeIDSteps(id ident.ReplicaID, term uint64) []func() error {
 	f := r.folder
 	return append([]func() error{
@@ -90,19 +98,22 @@ func (r *Replica) ChangeIDSteps(id ident.ReplicaID, term uint64) []func() error 
 	}, r.RenameSteps(id)...)
 }
 
-// RenameSteps returns the last steps of Renumber, which give a closed state its name. Each is on the disk before the next, and before
-// anything is answered: were an old name or note back after a power cut, the log that has the answers would be begun anew.
+// RenameSteps returns the last steps of [Replica.ChangeIDSteps], which rename a closed state for
+// the replica ID id. Each step is durable before the next one starts, and before any write is
+// acknowledged. If an old file name or marker reappeared after a power cut, the log with the
+// acknowledged writes would be reset.
 func (r *Replica) RenameSteps(id ident.ReplicaID) []func() error {
 	to := r.folder.Replica(r.Shard, id).Path
 	return []func() error{
 		func() error { return atomicfile.Rename(r.Path, to) },
 		func() error { return r.renameBackup(to) },
-		func() error { return atomicfile.Remove(r.logLostMarkerPath()) }, // its votes were those of the log that is gone
+		func() error { return atomicfile.Remove(r.logLostMarkerPath()) }, // the lost votes belonged to the discarded log
 	}
 }
 
-// quarantineBackupIfEmpty sets the second copy aside when an empty state gets another number. It restored nothing, and
-// beside it the state would look emptied again under each new number.
+// quarantineBackupIfEmpty quarantines the backup copy when an empty state gets a new replica ID.
+// The backup was of no use in restoring the state. If it stayed, the empty state would look damaged
+// again under each new ID.
 func (r *Replica) quarantineBackupIfEmpty() error {
 	if r.AppliedIndex() > 0 || !FileExists(r.backupPath()) {
 		return nil
@@ -110,7 +121,7 @@ func (r *Replica) quarantineBackupIfEmpty() error {
 	return atomicfile.Rename(r.backupPath(), statedir.QuarantinePath(r.Path, r.folder.Now()))
 }
 
-// renameBackup has the second copy follow its state to another name.
+// renameBackup renames the backup copy, if there is one, to match the new path of its state file.
 func (r *Replica) renameBackup(statePath string) error {
 	if err := atomicfile.Rename(r.backupPath(), statePath+statedir.SuffixStateBackup); !errors.Is(err, fs.ErrNotExist) {
 		return err

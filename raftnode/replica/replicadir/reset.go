@@ -13,11 +13,13 @@ import (
 	"redhen/raftnode/storage/raftlog"
 )
 
-// A state may come from elsewhere than its log: the first one, or a snapshot. Then the log has to begin anew behind it. The
-// order is: a note, the state, the log, and the note goes. Without the note, a log that ends before its state is a lost one.
+// A replica's initial state and a snapshot do not come from its raft log. The log must then be
+// reset to begin after that state. The order is: write the reset marker, install the state, reset
+// the log, and remove the marker. Without the marker, a log that ends before its state counts as
+// lost.
 
-// Bootstrap gives a fresh replica its first membership, the same at every
-// replica that begins with it: state and log begin after index 1 of term 1.
+// Bootstrap gives a new replica its initial membership, which must be the same at every replica
+// that starts with it. The state and the log then begin after index 1 of term 1.
 func (r *Replica) Bootstrap(m confstate.Membership) error {
 	if index, _ := r.State.Applied(); index > 0 {
 		return nil
@@ -38,8 +40,9 @@ func (r *Replica) Bootstrap(m confstate.Membership) error {
 	return r.FinishLogReset()
 }
 
-// InstallSnapshot puts the state in a file, which has applied index, in the place of the open one. The log
-// follows by raft's hand, and then Installed is called; or at the next Open.
+// InstallSnapshot replaces the open state with the state file at path, whose last applied entry is
+// index. Raft then resets the log, after which the caller calls [Replica.FinishLogReset]. Otherwise
+// the next [Folder.Open] resets the log.
 func (r *Replica) InstallSnapshot(path string, index uint64) error {
 	if err := r.beginLogReset(index); err != nil {
 		return err
@@ -50,7 +53,8 @@ func (r *Replica) InstallSnapshot(path string, index uint64) error {
 	return r.loadMembers()
 }
 
-// CreateFromStateFile makes the state in a file that of a replica which does not exist yet. The log follows at Open.
+// CreateFromStateFile makes the state file at path the state of a replica that does not exist yet.
+// [Folder.Open] resets the log to match.
 func (r *Replica) CreateFromStateFile(path string) error {
 	state, err := kv.Open(path)
 	if err != nil {
@@ -60,16 +64,16 @@ func (r *Replica) CreateFromStateFile(path string) error {
 	return RunSteps([]func() error{state.Close, func() error { return r.beginLogReset(index) }, func() error { return atomicfile.Rename(path, r.Path) }})
 }
 
-// FinishLogReset says that the log has begun anew.
+// FinishLogReset removes the reset marker. It is called once the raft log has been reset.
 func (r *Replica) FinishLogReset() error { return atomicfile.Remove(r.resetMarkerPath()) }
 
-// beginLogReset notes durably that the log is about to begin after an index, which
-// the state will have first.
+// beginLogReset durably writes the reset marker. The marker says that the raft log is about to be
+// reset to begin after index, and that the state will reach that index first.
 func (r *Replica) beginLogReset(index uint64) error {
 	return atomicfile.Replace(r.resetMarkerPath(), binary.BigEndian.AppendUint64(nil, index))
 }
 
-// hasResetMarker reports whether such a note of that index stands.
+// hasResetMarker reports whether a reset marker for index exists.
 func (r *Replica) hasResetMarker(index uint64) bool {
 	b, err := atomicfile.Read(r.resetMarkerPath(), 8)
 	return err == nil && len(b) == 8 && binary.BigEndian.Uint64(b) == index
@@ -77,7 +81,7 @@ func (r *Replica) hasResetMarker(index uint64) bool {
 
 func (r *Replica) resetMarkerPath() string { return r.Path + statedir.SuffixLogReset }
 
-// resetLog makes the log begin after (index, term), durably.
+// resetLog durably resets the raft log so that it begins after the given index and term.
 func (r *Replica) resetLog(index, term uint64, conf *pb.ConfState) error {
 	hs, _, err := r.Log.InitialState()
 	if err != nil {

@@ -17,17 +17,20 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// A state that is damaged, missing or old is set aside, and restored from what this box has: the second copy; else
-// a log that was never cut; else what can be read of both files. The log brings each up to date. Where that does not
-// give the very state, partial_restore.go goes on. Every step can be done again.
+// A state that is damaged, missing or outdated is quarantined and restored from local data. The
+// sources are, in order of preference: the backup copy, a raft log that was never compacted, and
+// the readable parts of the state file and its backup. The log then brings the result up to date.
+// If the exact state cannot be restored, restorePartially takes over. Every step can be repeated.
 
-// claimedPosition returns where a state file says that it ends, zero when it does not say.
+// claimedPosition returns the applied position that a state file records, without verifying the
+// file. It returns zero if the position is unreadable.
 func claimedPosition(path string) (at entry.Position) {
 	at.Index, at.Term = kv.PeekApplied(path)
 	return at
 }
 
-// quarantinedStateIsAhead reports whether the state that was set aside last, perhaps by an earlier try, has more than the log.
+// quarantinedStateIsAhead reports whether the most recently quarantined state is ahead of the raft
+// log. An earlier attempt to restore may have quarantined that state.
 func (r *Replica) quarantinedStateIsAhead() bool {
 	quarantined := r.QuarantinedFiles()
 	if len(quarantined) == 0 {
@@ -37,33 +40,36 @@ func (r *Replica) quarantinedStateIsAhead() bool {
 	return at.Index > r.LastLogPosition().Index && !r.logContradicts(at)
 }
 
-// logReachesBackTo reports whether nothing behind an index was cut from the log.
+// logReachesBackTo reports whether compaction has removed no log entry after index.
 func (r *Replica) logReachesBackTo(index uint64) bool {
 	first, err := r.Log.FirstIndex()
 	return err == nil && first <= index+1
 }
 
-// logHasEntry reports whether the log has an entry, or begins right behind it. Then a state that ends with it is of
-// this lineage, unless a card forgot; that is found when states are compared.
+// logHasEntry reports whether the raft log contains the entry at the given position, or begins
+// directly after it. A state that ends with that entry then belongs to the same history, unless a
+// disk has lost synced data. Comparing states with other boxes detects that case.
 func (r *Replica) logHasEntry(at entry.Position) bool {
 	term, err := r.Log.Term(at.Index)
 	return err == nil && at.Index > 0 && term == at.Term
 }
 
-// logContradicts reports whether the log has another entry at that place, or before it one of a later term.
+// logContradicts reports whether the raft log has a different entry at the given position, or an
+// earlier entry with a later term.
 func (r *Replica) logContradicts(at entry.Position) bool {
 	term, err := r.Log.Term(min(at.Index, r.LastLogPosition().Index))
 	return err == nil && !r.hasResetMarker(at.Index) && (term > at.Term || term < at.Term && at.Index <= r.LastLogPosition().Index)
 }
 
-// QuarantinedFiles returns the damaged states of this replica that were set aside, the last one first.
+// QuarantinedFiles returns the paths of the replica's quarantined state files, newest first.
 func (r *Replica) QuarantinedFiles() []string {
-	paths, _ := statedir.Glob(r.Path + statedir.SuffixQuarantined + "*") // the pattern is right
+	paths, _ := statedir.Glob(r.Path + statedir.SuffixQuarantined + "*") // the glob pattern is valid
 	slices.Reverse(paths)
 	return paths
 }
 
-// PruneQuarantinedFiles removes all but the last so many of them; none while they may have what a note calls lost.
+// PruneQuarantinedFiles removes all but the newest keep quarantined state files. It removes none
+// while the shard has a loss report, because the files may contain the lost data.
 func (r *Replica) PruneQuarantinedFiles(keep int) (err error) {
 	paths := r.QuarantinedFiles()
 	if len(paths) <= keep || FileExists(r.folder.ShardPath(r.Shard, statedir.SuffixLossReport)) {
@@ -75,13 +81,14 @@ func (r *Replica) PruneQuarantinedFiles(keep int) (err error) {
 	return err
 }
 
-// restoreState puts a file in the place of the state, if it can. Had is where that said it was.
+// restoreState tries to rebuild the state file from local data. claimed is the applied position
+// that the damaged file recorded.
 func (r *replicaOpener) restoreState(claimed entry.Position) error {
 	logComplete := claimed.Index <= r.LastLogPosition().Index && !r.quarantinedStateIsAhead()
 	if logComplete && r.logHasEntry(verifiedPosition(r.backupPath())) {
-		return r.installRestoredState(r.backupPath(), "second copy") // which takes no room
+		return r.installRestoredState(r.backupPath(), "second copy") // a rename needs no free space
 	}
-	path := r.Path + statedir.SuffixSnapshot + "salvaged" // a start removes it
+	path := r.Path + statedir.SuffixSnapshot + "salvaged" // startup removes this file
 	defer os.Remove(path)
 	first, err := r.initialMembers()
 	if err != nil {
@@ -103,13 +110,14 @@ func (r *replicaOpener) restoreState(claimed entry.Position) error {
 		return err
 	case !got.Exact || at.Index == 0 || !r.logReachesBackTo(at.Index) || r.logContradicts(at):
 		return r.restorePartially(path)
-	case at != claimed && !(logComplete && r.logHasEntry(at)) && len(r.folder.Circle.OtherMembers()) == 0: // nothing tells what came behind it
+	case at != claimed && !(logComplete && r.logHasEntry(at)) && len(r.folder.Circle.OtherMembers()) == 0: // nothing shows what came after this position
 		return RunSteps([]func() error{func() error { return r.writeLossReport(nil) }, func() error { return atomicfile.Rename(path, r.Path) }})
 	}
 	return r.installRestoredState(path, "what could be read")
 }
 
-// installRestoredState puts a file in the place of the state with which nothing is lost.
+// installRestoredState installs the file at path as the replica's state, after a restore that lost
+// nothing. source names the origin of the file for the log message.
 func (r *replicaOpener) installRestoredState(path, source string) error {
 	if err := atomicfile.Rename(path, r.Path); err != nil {
 		return err
@@ -119,7 +127,8 @@ func (r *replicaOpener) installRestoredState(path, source string) error {
 	return r.PruneQuarantinedFiles(1)
 }
 
-// verifiedPosition returns where a state file ends, zero unless it is whole.
+// verifiedPosition returns the applied position of a state file, or zero if the file is missing or
+// damaged.
 func verifiedPosition(path string) (at entry.Position) {
 	if !FileExists(path) {
 		return at
@@ -131,7 +140,8 @@ func verifiedPosition(path string) (at entry.Position) {
 	return at
 }
 
-// initialMembers returns the membership with which this replica began its shard, nil when it did not.
+// initialMembers returns the membership with which this replica bootstrapped its shard, or nil if
+// it was not one of the initial replicas.
 func (r *Replica) initialMembers() (*confstate.Membership, error) {
 	first := []placement.Replica{{ID: 1, Box: r.folder.Box, Role: placement.Voter}}
 	if r.Shard != ident.CircleShard {
@@ -141,14 +151,14 @@ func (r *Replica) initialMembers() (*confstate.Membership, error) {
 			first = s.InitialReplicas
 			return nil
 		})
-		if errors.Is(err, kv.ErrClosed) { // the circle's records are being restored, too
+		if errors.Is(err, kv.ErrClosed) { // the circle state is being restored too
 			return nil, err
 		}
 	}
 	return confstate.InitialMembership(first, r.ID), nil
 }
 
-// writeInitialState writes the state with which a shard began.
+// writeInitialState writes a state file that contains the initial state of a shard.
 func writeInitialState(path string, m confstate.Membership) error {
 	os.Remove(path)
 	s, err := kv.Open(path)
@@ -158,13 +168,15 @@ func writeInitialState(path string, m confstate.Membership) error {
 	return errors.Join(s.Apply(1, 1, m.Write), s.Close())
 }
 
-// replayCommitted applies what is known to be committed before anybody looks, and before anybody is told of writes: what those
-// entries name may have gone as garbage since. What goes wrong here, the applier meets again.
+// replayCommitted applies the log entries that are known to be committed to a restored state. It
+// runs before any reader sees the state and before any writes are reported, because the chunks that
+// these entries refer to may have been garbage collected since. Errors are only logged, because the
+// regular apply loop will run into them again.
 func (r *Replica) replayCommitted(claimed entry.Position) {
 	if r.logHasEntry(claimed) {
 		r.Log.RaiseCommitIndex(claimed.Index)
 	}
-	hs, _, _ := r.Log.InitialState() // without it nothing is committed
+	hs, _, _ := r.Log.InitialState() // after an error, no entry counts as committed
 	o, err := r.WithState(r.State)
 	if err != nil || !r.logHasEntry(r.AppliedPosition()) {
 		return

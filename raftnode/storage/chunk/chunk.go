@@ -1,4 +1,10 @@
-// Package chunk keeps immutable bytes, each named by its hash, as plain files.
+// Package chunk implements a content-addressed store on plain files. A chunk is an immutable piece
+// of a file, identified by its SHA-256 hash.
+//
+// A lease is a guarantee to keep a chunk until a given time, even if no file refers to it yet. The
+// holder of a lease is the party that requested it. A chunk that appears to be unused is marked as
+// garbage ("condemned") and can be removed later, unless something comes to rely on it in the
+// meantime.
 package chunk
 
 import (
@@ -21,69 +27,81 @@ import (
 )
 
 var (
-	// ErrMissing says that the chunk is not here.
+	// ErrMissing means that the store does not have the chunk.
 	ErrMissing = errors.New("chunk is not here")
-	// ErrNoOtherCopy comes with ErrMissing or ErrDamaged from who knows that there is no other store to ask.
+	// ErrNoOtherCopy accompanies [ErrMissing] or [ErrDamaged] when a caller knows that no other
+	// store has the chunk.
 	ErrNoOtherCopy = errors.New("it was the only copy")
-	// ErrDamaged says that what lies under the chunk's name is not the chunk. It
-	// has been moved aside: the chunk is missing from now on, and may be put again.
+	// ErrDamaged means that the chunk's file is corrupt. The file has been quarantined, so the
+	// chunk is missing from then on and may be stored again.
 	ErrDamaged = errors.New("chunk is damaged")
-	// ErrDiskFull says that the disk is full. What was there before is unharmed.
+	// ErrDiskFull means that the disk is full. Existing chunks are unaffected.
 	ErrDiskFull = errors.New("disk is full")
-	// ErrLeased says that a chunk is promised to somebody and stays.
+	// ErrLeased means that a chunk cannot be removed because it has an active lease.
 	ErrLeased = errors.New("chunk is leased")
-	// ErrStopped says that the disk did not confirm a name. Nothing more is
-	// accepted until the store is opened anew; reading goes on.
+	// ErrStopped means that syncing a directory failed. The store accepts no more chunks until it
+	// is reopened, but reads still work.
 	ErrStopped = errors.New("chunk store is stopped")
-	// ErrInvalidContent says that bytes are no chunk: none, more than Size, or not those of the name given.
+	// ErrInvalidContent means that data is empty, is larger than [MaxSize], or does not match the
+	// given hash.
 	ErrInvalidContent = errors.New("not the bytes of a chunk")
 )
 
-// Config says where the chunks are.
+// Config configures a [Store].
 type Config struct {
-	// FS holds the files; vfs.OS when nil.
+	// FS is the file system that holds the files. If it is nil, [vfs.OS] is used.
 	FS vfs.FS
-	// Dir is the store's own directory; made when missing.
+	// Dir is the store's own directory. It is created if it does not exist.
 	Dir string
-	// Now is the clock that leases end by; time.Now when nil. A clock that counts
-	// running time only makes leases outlast a jump of the wall clock.
+	// Now is the clock by which leases expire. If it is nil, [time.Now] is used. With a clock that
+	// counts only running time, leases survive a jump of the wall clock.
 	Now func() time.Time
-	// Logger is told of damage; slog.Default when nil.
+	// Logger receives reports of corruption. If it is nil, [slog.Default] is used.
 	Logger *slog.Logger
-	// FreeSpace says how many bytes are free. No chunk is taken that would leave less than
-	// Reserve of them: the box needs them to go on. nil: chunks may fill the disk.
+	// FreeSpace returns the number of free bytes on the disk. The store rejects a chunk that would
+	// leave less than MinFreeBytes free, because the box needs that space to keep running. If
+	// FreeSpace is nil, chunks may fill the disk.
 	FreeSpace    func() (int64, error)
 	MinFreeBytes int64
 }
 
-// Store keeps chunks. All methods are safe for concurrent use.
+// Store stores chunks on disk. All methods are safe for concurrent use.
 //
-// On disk: DIR/HH/HASH are the chunks, HH being the first two digits of HASH;
-// DIR/HH/N.new what is being written; DIR/damaged/HASH what was found damaged; DIR/leases the promises;
-// DIR/condemned what nothing seems to need. A large chunk's file has a stamp as its label.
+// The directory has the following layout, where HH is the first two digits of HASH:
+//
+//	DIR/HH/HASH       a chunk
+//	DIR/HH/N.new      a chunk that is being written
+//	DIR/damaged/HASH  a quarantined corrupt chunk
+//	DIR/leases        the leases
+//	DIR/condemned     the chunks that are marked as garbage
+//
+// The file of a large chunk also has a CRC in its label (see [vfs.LabeledFile]).
 type Store struct {
 	cfg              Config
 	prefixDirs       [256]prefixDir
 	tempFileSeq      atomic.Uint64 // number of the last temporary file
-	stopped          atomic.Bool   // a folder could not be synced
+	stopped          atomic.Bool   // a directory sync has failed
 	accessCount      atomic.Uint64
 	corrupt          *corruptChunkSet
 	recentlyAdded    recentChunkSet
-	writtenSinceOpen atomic.Pointer[sync.Map] // the chunks written since Open, until Newest was asked
+	writtenSinceOpen atomic.Pointer[sync.Map] // chunks written since Open; nil after RecentlyWritten
 
-	reservationMu sync.RWMutex // see book
+	reservationMu sync.RWMutex // see reserveSpace
 	reservedBytes atomic.Int64 // bytes that are being written
 
 	garbage    *garbageList // has its own lock
-	bufferPool sync.Pool    // of *[MaxSize]byte; see Recycle
+	bufferPool sync.Pool    // of *[MaxSize]byte; see RecycleBuffer
 
-	// leaseMu guards leases, and makes Remove and Lease exclude each other:
-	// Invariant: no chunk that Lease has reported is removed before its lease ends, or its holder lets go (Watch).
+	// leaseMu guards leases, and makes removing and leasing mutually exclusive.
+	//
+	// Invariant: a chunk that [Store.Lease] has reported as present is not removed until its lease
+	// expires or its holder releases it (see [UsageWatch]).
 	leaseMu sync.Mutex
 	leases  leaseTable
 }
 
-// Open opens the store. It lists no folder: what a crash left half-written goes with Count, or the first chunk put beside it.
+// Open opens the store without listing any chunk directory. Temporary files left by a crash are
+// removed later, by [Store.ScanUsage] or when the first chunk is stored in their directory.
 func Open(cfg Config) (*Store, error) {
 	if cfg.FS == nil {
 		cfg.FS = vfs.OS{}
@@ -113,7 +131,7 @@ func Open(cfg Config) (*Store, error) {
 	return s, nil
 }
 
-// Close releases the files. Nothing waits to be written.
+// Close closes the store's files. There is no buffered data to write.
 func (s *Store) Close() error {
 	s.leaseMu.Lock()
 	defer s.leaseMu.Unlock()
@@ -124,12 +142,13 @@ func (s *Store) Close() error {
 
 func (s *Store) damagedDir() string { return path.Join(s.cfg.Dir, statedir.CorruptChunksDir) }
 
-// Put stores a chunk of 1 to Size bytes and returns its name; on return it is on
-// disk. It does not keep b. A chunk that is already here is read and compared,
-// and written again if it has rotted.
+// Put stores a chunk of 1 to [MaxSize] bytes and returns its hash. The chunk is on disk when Put
+// returns. Put does not retain b. If the chunk already exists, Put reads and verifies it, and
+// rewrites it if it is corrupt.
 func (s *Store) Put(b []byte) (Hash, error) { return s.WithGate(admitAll).Put(b) }
 
-// PutNamed is Put of bytes that somebody else named; ErrInvalidContent when they are not h's.
+// PutNamed is like [Store.Put] for data whose hash the caller supplies. It returns
+// [ErrInvalidContent] if b does not match h.
 func (s *Store) PutNamed(h Hash, b []byte) error { return s.WithGate(admitAll).PutNamed(h, b) }
 
 func (s *Store) put(h Hash, b []byte, gate WriteGate) error {
@@ -140,7 +159,7 @@ func (s *Store) put(h Hash, b []byte, gate WriteGate) error {
 		return ErrStopped
 	}
 	s.accessCount.Add(1)
-	if err := s.MarkInUse(h); err != nil { // first: what is read below must stay
+	if err := s.MarkInUse(h); err != nil { // first, so that the file read below is not removed
 		return err
 	}
 	f := s.prefixDirOf(h)
@@ -156,7 +175,7 @@ func (s *Store) put(h Hash, b []byte, gate WriteGate) error {
 	return err
 }
 
-// writeChunk stores a chunk that is not here.
+// writeChunk writes a chunk that the store does not have, or has only as a corrupt file.
 func (s *Store) writeChunk(f *prefixDir, h Hash, b []byte) error {
 	done, err := s.reserveSpace(int64(len(b)))
 	if err != nil {
@@ -174,13 +193,13 @@ func (s *Store) writeChunk(f *prefixDir, h Hash, b []byte) error {
 		fresh.Store(h, true)
 	}
 	if err := f.rename(s.cfg.FS, temp, f.chunkPath(h)); err != nil {
-		s.cfg.FS.Remove(temp) // only litter: the next run clears it too
+		s.cfg.FS.Remove(temp) // a failure only leaves a file that the next run removes
 		return wrapDiskFull(err)
 	}
 	return s.syncPrefixDir(f)
 }
 
-// CheckFreeSpace returns ErrDiskFull when n more bytes would be too many for the disk.
+// CheckFreeSpace returns [ErrDiskFull] if the disk has no space for n more bytes.
 func (s *Store) CheckFreeSpace(n int64) error {
 	if deficit := s.SpaceDeficit(n); deficit > 0 {
 		return fmt.Errorf("%w: %d bytes too many", ErrDiskFull, deficit)
@@ -188,7 +207,8 @@ func (s *Store) CheckFreeSpace(n int64) error {
 	return nil
 }
 
-// SpaceDeficit returns how many bytes must leave the disk for n more to have room; zero when that is not known.
+// SpaceDeficit returns how many bytes must be freed before n more bytes fit on the disk. It returns
+// zero if the free space is unknown.
 func (s *Store) SpaceDeficit(n int64) int64 {
 	if s.cfg.FreeSpace == nil {
 		return 0
@@ -200,14 +220,16 @@ func (s *Store) SpaceDeficit(n int64) int64 {
 	return max(0, min(n, math.MaxInt64-s.cfg.MinFreeBytes)+s.cfg.MinFreeBytes-free)
 }
 
-// AvailableBytes returns for how many more bytes there is room; very many when that is not known.
+// AvailableBytes returns how many more bytes the store can accept. It returns a very large number
+// if the free space is unknown.
 func (s *Store) AvailableBytes() int64 {
 	const unlimited = math.MaxInt64 / 2
 	return max(0, unlimited-s.SpaceDeficit(unlimited))
 }
 
-// reserveSpace returns ErrDiskFull, or keeps room for n bytes until done is called. Near the end of the
-// room one chunk is written at a time: else each would count on the same bytes.
+// reserveSpace reserves n bytes of disk space until done is called, or returns [ErrDiskFull]. When
+// the disk is nearly full, only one chunk is written at a time. Otherwise concurrent writers would
+// all count on the same free bytes.
 func (s *Store) reserveSpace(n int64) (done func(), err error) {
 	s.reservationMu.RLock()
 	if s.SpaceDeficit(s.reservedBytes.Add(n)) == 0 {
@@ -223,8 +245,8 @@ func (s *Store) reserveSpace(n int64) (done func(), err error) {
 	return s.reservationMu.Unlock, nil
 }
 
-// writeTemp writes and syncs a temporary file in the folder that its name will be
-// in, so that one sync makes the name durable. After an error there is no file.
+// writeTemp writes b to a temporary file and syncs it. The file is in the chunk's final directory,
+// so that one directory sync makes the rename durable. No file remains after an error.
 func (s *Store) writeTemp(f *prefixDir, b []byte) (name string, err error) {
 	name = path.Join(f.path, strconv.FormatUint(s.tempFileSeq.Add(1), 10)+statedir.SuffixNew)
 	file, err := s.cfg.FS.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL)
@@ -243,8 +265,8 @@ func (s *Store) writeTemp(f *prefixDir, b []byte) (name string, err error) {
 	return name, file.Sync()
 }
 
-// syncPrefixDir makes the names in f durable. A failure stops the store: the kernel
-// forgets what it could not write, and a second sync would confirm it wrongly.
+// syncPrefixDir makes the file names in f durable. A failure stops the store, because the kernel
+// drops what it could not write and a second sync would wrongly report success.
 func (s *Store) syncPrefixDir(f *prefixDir) error {
 	if s.stopped.Load() {
 		return ErrStopped
@@ -263,7 +285,8 @@ func mapNotExist(err error) error {
 	return err
 }
 
-// quarantine moves a damaged chunk out of the way, unless it has been put anew meanwhile.
+// quarantine moves a corrupt chunk to the directory for damaged chunks. If the chunk has been
+// stored again in the meantime, it returns the chunk's data instead.
 func (s *Store) quarantine(h Hash) ([]byte, error) {
 	f := s.prefixDirOf(h)
 	f.mu.Lock()
@@ -279,8 +302,8 @@ func (s *Store) quarantine(h Hash) ([]byte, error) {
 	}))
 }
 
-// Has reports whether a file bears the chunk's name, for somebody who relies on it
-// from then on: it is not condemned. It does not verify the bytes.
+// Has reports whether a file exists for the chunk, without verifying its contents. The caller is
+// assumed to rely on the chunk from then on, so Has also clears the chunk's garbage mark.
 func (s *Store) Has(h Hash) bool {
 	if err := s.MarkInUse(h); err != nil {
 		s.cfg.Logger.Warn("rescue chunk", "chunk", h.String(), "err", err)
@@ -298,8 +321,8 @@ func (s *Store) fileExists(h Hash) bool {
 	return true
 }
 
-// All visits every chunk that was here when the visit began, and perhaps newer
-// ones, in ascending order of names.
+// All yields the hashes of all chunks that existed when the iteration began, and possibly of newer
+// ones, in ascending order.
 func (s *Store) All() iter.Seq[Hash] {
 	return func(yield func(Hash) bool) {
 		for i := range s.prefixDirs {
@@ -312,8 +335,8 @@ func (s *Store) All() iter.Seq[Hash] {
 	}
 }
 
-// Usage returns how many chunks are here and their size in bytes. The first call
-// looks at every file.
+// Usage returns the number of chunks and their total size in bytes. The first call examines every
+// file.
 func (s *Store) Usage() (chunks int, bytes int64) {
 	for i := range s.prefixDirs {
 		n, size := s.prefixDirs[i].usage(s.cfg.FS)
@@ -323,7 +346,8 @@ func (s *Store) Usage() (chunks int, bytes int64) {
 	return chunks, bytes
 }
 
-// ScanUsage looks at every file, unless that was done, or until ctx ends. Of a large disk it takes minutes.
+// ScanUsage examines every file to compute the disk usage, unless that has already been done. It
+// stops early when ctx is done. On a large disk it takes minutes.
 func (s *Store) ScanUsage(ctx context.Context) {
 	for i := range s.prefixDirs {
 		if ctx.Err() != nil {
@@ -333,7 +357,8 @@ func (s *Store) ScanUsage(ctx context.Context) {
 	}
 }
 
-// CachedUsage is Usage as far as it is known by now. It does not wait for the disk.
+// CachedUsage is like [Store.Usage], but includes only the directories that have been scanned so
+// far. It does not wait for the disk.
 func (s *Store) CachedUsage() (chunks int, bytes int64) {
 	for i := range s.prefixDirs {
 		chunks += int(s.prefixDirs[i].chunkCount.Load())
@@ -344,7 +369,7 @@ func (s *Store) CachedUsage() (chunks int, bytes int64) {
 
 func (s *Store) prefixDirOf(h Hash) *prefixDir { return &s.prefixDirs[h[0]] }
 
-// wrapDiskFull marks errors of a full disk with ErrDiskFull.
+// wrapDiskFull wraps err in [ErrDiskFull] if it reports a full disk.
 func wrapDiskFull(err error) error {
 	if vfs.IsDiskFull(err) {
 		return fmt.Errorf("%w: %w", ErrDiskFull, err)

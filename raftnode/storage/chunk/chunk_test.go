@@ -40,7 +40,7 @@ func mustPut(t *testing.T, s *Store, b []byte) Hash {
 	return h
 }
 
-// chunkFilePath returns where the chunk's file is.
+// chunkFilePath returns the path of a chunk's file in the store at dir.
 func chunkFilePath(dir string, h Hash) string { return filepath.Join(dir, h.String()[:2], h.String()) }
 
 func TestPutAndGet(t *testing.T) {
@@ -51,7 +51,7 @@ func TestPutAndGet(t *testing.T) {
 		if h != Sum(want) {
 			t.Errorf("named %v, want %v", h, Sum(want))
 		}
-		mustPut(t, s, want) // twice is once
+		mustPut(t, s, want) // a second put changes nothing
 		s := openTestStore(t, testConfig(t, dir))
 		if got, err := s.Get(h); err != nil || !bytes.Equal(got, want) {
 			t.Errorf("got %d bytes, %v", len(got), err)
@@ -98,7 +98,8 @@ func TestStore_MissingChunk(t *testing.T) {
 	}
 }
 
-// A rotten chunk is reported once, kept for a look, and may be put again.
+// TestGet_QuarantinesCorruptChunk checks that a corrupt chunk is reported once, is kept for
+// inspection, and can be stored again.
 func TestGet_QuarantinesCorruptChunk(t *testing.T) {
 	want := []byte("what was written")
 	for name, bad := range map[string][]byte{"flipped": []byte("what was writteN"), "short": want[:5], "empty": {}, "long": make([]byte, MaxSize+1)} {
@@ -109,7 +110,7 @@ func TestGet_QuarantinesCorruptChunk(t *testing.T) {
 			if err := os.WriteFile(chunkFilePath(dir, h), bad, 0o600); err != nil {
 				t.Fatal(err)
 			}
-			s.Usage() // from here on it is counted
+			s.Usage() // starts usage tracking
 			if _, err := s.Get(h); !errors.Is(err, ErrDamaged) {
 				t.Fatalf("get: %v", err)
 			}
@@ -133,7 +134,8 @@ func TestGet_QuarantinesCorruptChunk(t *testing.T) {
 	}
 }
 
-// Put must not confirm bytes on the strength of a file that rotted unnoticed.
+// TestPut_RepairsCorruptChunk checks that Put does not report success on the basis of an existing
+// file that is silently corrupt.
 func TestPut_RepairsCorruptChunk(t *testing.T) {
 	dir := t.TempDir()
 	s := openTestStore(t, testConfig(t, dir))
@@ -167,7 +169,7 @@ func TestAll_OmitsRemovedChunksAndOtherFiles(t *testing.T) {
 		t.Errorf("got %d, want %d", len(got), len(want))
 	}
 	for range s.All() {
-		break // a visit may end early
+		break // stopping the iteration early must work
 	}
 	if n, _ := s.Usage(); n != len(want) {
 		t.Errorf("%d chunks counted, want %d", n, len(want))
@@ -198,7 +200,7 @@ func TestConcurrentPuts(t *testing.T) {
 	}
 }
 
-// syncCountingFS counts folder syncs, and fails them when told to.
+// syncCountingFS counts directory syncs, and fails them if err is set.
 type syncCountingFS struct {
 	vfs.OS
 	mu        sync.Mutex
@@ -216,7 +218,8 @@ func (c *syncCountingFS) SyncDir(name string) error {
 	return c.OS.SyncDir(name)
 }
 
-// A name that a killed program left unsynced must be synced before it is confirmed.
+// TestStore_SyncsExistingChunkBeforeConfirming checks that a file name that a killed process may
+// have left unsynced is synced before the store confirms the chunk.
 func TestStore_SyncsExistingChunkBeforeConfirming(t *testing.T) {
 	dir := t.TempDir()
 	h := mustPut(t, openTestStore(t, testConfig(t, dir)), []byte("a"))
@@ -241,7 +244,8 @@ func TestStore_SyncsExistingChunkBeforeConfirming(t *testing.T) {
 	}
 }
 
-// After a failed sync of a folder, a later good one proves nothing.
+// TestStore_StopsAfterFailedDirectorySync checks that the store stays stopped after a failed
+// directory sync, because a later successful sync proves nothing.
 func TestStore_StopsAfterFailedDirectorySync(t *testing.T) {
 	cfg, fsys := testConfig(t, t.TempDir()), &syncCountingFS{}
 	cfg.FS = fsys
@@ -263,7 +267,8 @@ func TestStore_StopsAfterFailedDirectorySync(t *testing.T) {
 	}
 }
 
-// What was written last before the store was opened is known, whatever is written since.
+// TestRecentlyWritten_IgnoresWritesAfterOpen checks that the store finds the chunks written last
+// before Open, regardless of what was written afterwards.
 func TestRecentlyWritten_IgnoresWritesAfterOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfstest.New(1)

@@ -18,11 +18,11 @@ import (
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
-// storeModel is what a store has confirmed.
+// storeModel tracks the chunks and leases that a store has confirmed, for comparison after a crash.
 type storeModel struct {
-	chunks    map[Hash][]byte // put and not removed since
+	chunks    map[Hash][]byte // stored and not removed since
 	leases    map[Hash]int64
-	attempted map[Hash][]byte // everything that was ever put, or begun to be
+	attempted map[Hash][]byte // every chunk for which Put was ever called
 }
 
 func newStoreModel() *storeModel {
@@ -33,7 +33,8 @@ func simulatedDiskConfig(d *vfstest.Disk, c *fakeClock) Config {
 	return Config{FS: d, Dir: "chunks", Now: c.now, Logger: slog.New(slog.DiscardHandler)}
 }
 
-// runRandomOps does n random things with s and keeps the book; it ends with the first error.
+// runRandomOps performs n random operations on s and records them in the model. It stops at the
+// first error.
 func (p *storeModel) runRandomOps(s *Store, rng *rand.Rand, n int) error {
 	for range n {
 		var err error
@@ -52,7 +53,8 @@ func (p *storeModel) runRandomOps(s *Store, rng *rand.Rand, n int) error {
 	return nil
 }
 
-// randomContent returns bytes that are often the same, of one to seven sectors.
+// randomContent returns random chunk contents from a small set, so that contents often repeat. The
+// contents span a few sectors at most.
 func randomContent(rng *rand.Rand) []byte {
 	return bytes.Repeat([]byte{byte(rng.IntN(30))}, 1+100*rng.IntN(30))
 }
@@ -99,7 +101,7 @@ func (p *storeModel) leaseRandom(s *Store, rng *rand.Rand) error {
 	return nil
 }
 
-// checkStore compares what is on the disk with what was promised.
+// checkStore compares the contents of the disk with the model.
 func (p *storeModel) checkStore(t *testing.T, d *vfstest.Disk, s *Store) {
 	t.Helper()
 	for h, want := range p.chunks {
@@ -130,8 +132,8 @@ func (p *storeModel) checkStore(t *testing.T, d *vfstest.Disk, s *Store) {
 	}
 }
 
-// runPowerCutRounds runs rounds of work, each ended by a power cut at a drawn operation,
-// and checks after each.
+// runPowerCutRounds runs rounds of random operations, each ended by a power cut at a random point,
+// and checks the store after each round.
 func runPowerCutRounds(t *testing.T, seed uint64, rounds int) {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	d, p, c := vfstest.New(seed), newStoreModel(), &fakeClock{1}
@@ -160,15 +162,16 @@ func runPowerCutRounds(t *testing.T, seed uint64, rounds int) {
 	}
 }
 
-// What was confirmed survives a power cut at any operation, again and again, and
-// nothing that was not put is ever read.
+// TestStore_ChunksAndLeasesSurvivePowerCuts checks that confirmed chunks and leases survive
+// repeated power cuts at any operation, and that the store never returns data that was not stored.
 func TestStore_ChunksAndLeasesSurvivePowerCuts(t *testing.T) {
 	for seed := range uint64(60) {
 		runPowerCutRounds(t, seed, 5)
 	}
 }
 
-// The test above must notice a disk that does not keep its word.
+// TestStore_LosesChunksIfDiskIgnoresSyncs checks that the crash test above would detect a disk that
+// ignores syncs.
 func TestStore_LosesChunksIfDiskIgnoresSyncs(t *testing.T) {
 	d, c := vfstest.New(1), &fakeClock{1}
 	d.SetIgnoreSyncs(true)
@@ -225,7 +228,7 @@ func TestStore_FullDiskRejectsWritesWithoutLoss(t *testing.T) {
 		}
 		d.SetCapacity(0)
 		mustPut(t, s, []byte("room again"))
-		mustLease(t, s, 1000, distinctHashes(200)...) // more than a block
+		mustLease(t, s, 1000, distinctHashes(200)...) // more than one block of records
 	}
 }
 
@@ -236,7 +239,8 @@ func distinctHashes(n int) (hs []Hash) {
 	return hs
 }
 
-// An operation that fails confirms nothing, and takes nothing away.
+// TestStore_SurvivesIOErrorAtAnyOperation checks that an operation that fails with an I/O error
+// confirms nothing and destroys nothing.
 func TestStore_SurvivesIOErrorAtAnyOperation(t *testing.T) {
 	for n := 1; n < 60; n++ {
 		d, c, p := vfstest.New(uint64(n)), &fakeClock{1}, newStoreModel()

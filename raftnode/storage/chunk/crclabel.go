@@ -9,22 +9,26 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// A stamp says which CRC-32C the bytes of a name have: that of the bytes and the name behind them. It is the label of
-// a large chunk's file, and lets Get find rot at a tenth of the cost of SHA-256, or a fiftieth where the processor has no
-// instructions for that, as in a Raspberry Pi 4. Damage within 32 bits never passes it, other damage once in 2³² times;
-// Verify and the boxes that are sent a chunk go by the name.
+// crcLabel is the CRC-32C of a chunk's contents followed by its hash. It is stored as the label of
+// a large chunk's file. Small chunks have none, which is represented by nil.
 //
-// Invariant: a stamp is made only of bytes that were seen to have the name. So it is true whatever becomes of the file,
-// and whichever release writes it. One that is missing or does not fit condemns nothing: then the name decides.
+// The label lets [Store.Get] detect corruption at a tenth of the cost of SHA-256, or a fiftieth on
+// a processor without SHA instructions, such as that of the Raspberry Pi 4. The CRC always detects
+// corruption that is confined to 32 bits, and misses other corruption once in 2³² cases.
+// [Store.Verify] and the boxes that receive a chunk check the hash instead.
 //
-// Small chunks have none (nil).
+// Invariant: a label is computed only from data that was seen to match the hash. It is therefore
+// correct no matter what happens to the file or which release writes it. A missing or mismatched
+// label does not mean that the chunk is corrupt. The hash decides in that case.
 type crcLabel []byte
 
-// crcLabelDiskBytes is what a stamp may take of the disk, in bytes: a block, where an inode has no room for it.
+// crcLabelDiskBytes is the disk space in bytes that a label may use. The label takes one block if
+// it does not fit in the inode.
 const crcLabelDiskBytes = 4 << 10
 
-// contentCRC is the CRC-32C of a large chunk. It is taken before the name is worked out or checked: a bit that
-// turns in memory between the two must not get a stamp.
+// contentCRC is the CRC-32C of a large chunk. It is computed before the hash is computed or
+// checked, so that data in which a bit flips in memory between the two steps does not get a
+// matching label.
 type contentCRC struct {
 	crc     uint32
 	isLarge bool
@@ -44,20 +48,21 @@ func (c contentCRC) label(h Hash) crcLabel {
 	return binary.BigEndian.AppendUint32(nil, crc32.Update(c.crc, crc32.MakeTable(crc32.Castagnoli), h[:]))
 }
 
-// matchesFile reports whether a file bears the stamp.
+// matchesFile reports whether the file has this label.
 func (st crcLabel) matchesFile(f vfs.File) bool {
 	l, ok := f.(vfs.LabeledFile)
 	return ok && st != nil && bytes.Equal(l.Label(), st)
 }
 
-// setCRCLabel puts a stamp on a file, if there is room and the file system can.
+// setCRCLabel sets the label of a file, if there is enough free space and the file system supports
+// labels.
 func (s *Store) setCRCLabel(f vfs.File, st crcLabel) {
 	if l, ok := f.(vfs.LabeledFile); ok && st != nil && s.SpaceDeficit(crcLabelDiskBytes) == 0 {
-		_ = l.SetLabel(st) // without it the chunk is read more slowly
+		_ = l.SetLabel(st) // without a label, reads are only slower
 	}
 }
 
-// labelNewChunk is setCRCLabel for a chunk that was just put.
+// labelNewChunk sets the label of a chunk that has just been stored.
 func (s *Store) labelNewChunk(h Hash, c contentCRC) {
 	if !c.isLarge {
 		return

@@ -10,7 +10,8 @@ import (
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
-// runOnEachDisk runs a test on the real disk and on the simulated one, with a chunk that is large enough for a stamp.
+// runOnEachDisk runs a test on the real disk and on the simulated disk, with data that is large
+// enough to get a CRC label.
 func runOnEachDisk(t *testing.T, test func(t *testing.T, s *Store, b []byte)) {
 	for name, disk := range map[string]vfs.FS{"real": vfs.OS{}, "simulated": vfstest.New(1)} {
 		t.Run(name, func(t *testing.T) {
@@ -42,7 +43,8 @@ func hasCRCLabel(t *testing.T, s *Store, b []byte) (matches bool) {
 	return matches
 }
 
-// Only other bytes with a stamp that was made for them can show that Get has not hashed.
+// TestCRCLabel_TrustedByGetButNotByVerify replaces a chunk's contents with other data and a label
+// that matches that data. This is the only way to show that Get did not compute the hash.
 func TestCRCLabel_TrustedByGetButNotByVerify(t *testing.T) {
 	runOnEachDisk(t, func(t *testing.T, s *Store, b []byte) {
 		h := Sum(b)

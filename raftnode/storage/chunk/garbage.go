@@ -14,31 +14,34 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// ErrNotGarbage says that a chunk is not, or no longer, condemned: somebody relies on it.
+// ErrNotGarbage means that a chunk is not marked as garbage, or has lost its mark, because
+// something relies on it.
 var ErrNotGarbage = errors.New("chunk is not condemned")
 
-// garbageList is the chunks that nothing seemed to need, and since when by a clock
-// of the caller's. Whoever finds such a chunk here, and so comes to rely on it (Put,
-// Has, Lease), rescues it, durably, before he is told that it is here.
+// garbageList records which chunks appear to be unused, and since when according to the caller's
+// clock. A caller that finds such a chunk through [Store.Put], [Store.Has] or [Store.Lease] comes
+// to rely on it. These methods therefore durably clear the mark before they report that the chunk
+// exists.
 //
-// The file has the records of leases, with the moment in the place of the end; zero
-// says rescued, and of a hash the last record counts.
+// The file uses the record format of the lease file, with the time of marking in place of the
+// expiry time. A time of zero clears the mark. The last record for a hash takes precedence.
 type garbageList struct {
 	fs   vfs.FS
 	path string
 
-	mu            sync.Mutex // guards what follows, and is held while a condemned chunk is removed; taken after leaseMu
-	file          vfs.File   // nil when there is none yet, and after a failed write
-	writeFailed   bool       // a write failed: what is in the file is not known
-	fileSize      int64      // of file
-	compactedSize int64      // size of file when it was last written anew
+	mu            sync.Mutex // guards the fields below; held while removing garbage; acquired after leaseMu
+	file          vfs.File   // nil before the file exists and after a failed write
+	writeFailed   bool       // a write failed, so the file's contents are unknown
+	fileSize      int64      // current size of the file
+	compactedSize int64      // size of the file after its last rewrite
 	markedAt      map[Hash]int64
 
 	watches map[*UsageWatch]bool
 }
 
-// openGarbageList reads the list. One that is damaged anywhere is forgotten as a
-// whole, since what is gone from it may be a rescue; garbage then waits anew.
+// openGarbageList reads the garbage list. A list with any corrupt record is discarded entirely,
+// because the lost record may have cleared a mark. The grace period of all garbage then starts
+// again.
 func openGarbageList(cfg Config) (*garbageList, error) {
 	c := &garbageList{fs: cfg.FS, path: path.Join(cfg.Dir, statedir.UnreferencedChunksFile), markedAt: map[Hash]int64{}, watches: map[*UsageWatch]bool{}}
 	b, err := readFile(c.fs, c.path)
@@ -65,15 +68,16 @@ func openGarbageList(cfg Config) (*garbageList, error) {
 		cfg.Logger.Warn("list of condemned chunks unreadable", "records", bad)
 		clear(c.markedAt)
 	}
-	// What a killed program had written may not be synced; a new file is.
+	// A killed process may have left unsynced data in the file. Rewriting the file makes it
+	// durable.
 	if err := c.rewrite(); err != nil {
 		return c, c.discardAll(err)
 	}
 	return c, nil
 }
 
-// MarkGarbage notes durably that nothing needs these chunks, as of a moment above zero
-// by the caller's clock. One that is condemned already stays so since then.
+// MarkGarbage durably records that the chunks are unused as of now, which is a positive time on the
+// caller's clock. A chunk that is already marked keeps its earlier time.
 func (s *Store) MarkGarbage(hs []Hash, now int64) error {
 	c := s.garbage
 	c.mu.Lock()
@@ -94,15 +98,16 @@ func (s *Store) MarkGarbage(hs []Hash, now int64) error {
 	return nil
 }
 
-// GarbageSince returns since when a chunk is condemned; zero: it is not.
+// GarbageSince returns the time at which a chunk was marked as garbage, or zero if it is not
+// marked.
 func (s *Store) GarbageSince(h Hash) int64 {
 	s.garbage.mu.Lock()
 	defer s.garbage.mu.Unlock()
 	return s.garbage.markedAt[h]
 }
 
-// MarkInUse says that the chunks are relied on: on return none of them is condemned,
-// whatever a crash does.
+// MarkInUse records that something relies on the chunks. When it returns, none of them is marked as
+// garbage, and no crash can restore the marks.
 func (s *Store) MarkInUse(hs ...Hash) error {
 	c := s.garbage
 	c.mu.Lock()
@@ -127,8 +132,9 @@ func (s *Store) MarkInUse(hs ...Hash) error {
 	return nil
 }
 
-// discardAll gives the whole list up when it cannot be written, on a full disk say: a
-// rescue must not be undone by a crash. It returns nil when that is done.
+// discardAll deletes the whole list when it cannot be written, for example on a full disk. This
+// ensures that a crash cannot restore a mark that was cleared. It returns nil if the list was
+// deleted.
 func (c *garbageList) discardAll(cause error) error {
 	err := c.fs.Remove(c.path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -145,11 +151,13 @@ func (c *garbageList) discardAll(cause error) error {
 	return c.close()
 }
 
-// RemoveGarbage removes a chunk that has been condemned since a moment or longer; one
-// that is not here is no error. ErrNotGarbage when it is not condemned, or not for so
-// long; ErrLeased when it is leased. A crash may bring it back.
+// RemoveGarbage removes a chunk that was marked as garbage at or before the time since. A missing
+// chunk is not an error. It returns [ErrNotGarbage] if the chunk is not marked or was marked later,
+// and [ErrLeased] if the chunk has an active lease. The removal is not synced, so a crash may undo
+// it.
 //
-// Invariant: no chunk is removed that Put, Has or Lease has reported since it was condemned.
+// Invariant: a chunk is never removed if [Store.Put], [Store.Has] or [Store.Lease] has reported it
+// since it was marked.
 func (s *Store) RemoveGarbage(h Hash, since int64) error {
 	s.leaseMu.Lock()
 	defer s.leaseMu.Unlock()
@@ -162,11 +170,11 @@ func (s *Store) RemoveGarbage(h Hash, since int64) error {
 	if at := c.markedAt[h]; at == 0 || at > since {
 		return fmt.Errorf("remove chunk %v: %w", h, ErrNotGarbage)
 	}
-	// It stays condemned until it comes again: its name may come back by a crash.
+	// The chunk stays marked until it is stored again, because a crash may bring its file back.
 	return s.unlink(h)
 }
 
-// PruneGarbageList drops from the list of the condemned what is not here.
+// PruneGarbageList removes the chunks that do not exist from the garbage list.
 func (s *Store) PruneGarbageList() error {
 	c := s.garbage
 	c.mu.Lock()
@@ -182,6 +190,8 @@ func (s *Store) PruneGarbageList() error {
 	return nil
 }
 
+// appendRecords durably appends a record for each hash. It rewrites the file first if the file has
+// grown too large.
 func (c *garbageList) appendRecords(hs []Hash, since int64) error {
 	var b []byte
 	for _, h := range hs {
@@ -201,7 +211,7 @@ func (c *garbageList) appendRecords(hs []Hash, since int64) error {
 	return nil
 }
 
-// rewrite replaces the file by one that has only what is condemned.
+// rewrite replaces the file with one that contains only the current marks.
 func (c *garbageList) rewrite() error {
 	if err := c.close(); err != nil {
 		return err
@@ -219,7 +229,8 @@ func (c *garbageList) rewrite() error {
 	return nil
 }
 
-// replaceFile writes a file anew and leaves it open.
+// replaceFile atomically and durably replaces the contents of a file with b, and returns the open
+// file.
 func replaceFile(fsys vfs.FS, name string, b []byte) (vfs.File, error) {
 	temp := name + statedir.SuffixNew
 	f, err := fsys.OpenFile(temp, os.O_RDWR|os.O_CREATE|os.O_TRUNC)

@@ -13,7 +13,7 @@ import (
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
-// markAndRemove condemns a chunk and removes it.
+// markAndRemove marks a chunk as garbage and removes it.
 func markAndRemove(s *Store, h Hash) error {
 	if err := s.MarkGarbage([]Hash{h}, 1); err != nil {
 		return err
@@ -28,7 +28,8 @@ func mustMarkGarbage(t *testing.T, s *Store, now int64, hs ...Hash) {
 	}
 }
 
-// Whoever finds a condemned chunk relies on it: it is rescued, also after a restart.
+// TestGarbageMark_ClearedByUse checks that every operation that relies on a chunk clears its
+// garbage mark, and that the mark stays cleared after a restart.
 func TestGarbageMark_ClearedByUse(t *testing.T) {
 	body := []byte("eggs")
 	h := Sum(body)
@@ -46,7 +47,7 @@ func TestGarbageMark_ClearedByUse(t *testing.T) {
 		if err := use(s); err != nil {
 			t.Fatal(err)
 		}
-		c.unixMillis = 100 // no lease is left
+		c.unixMillis = 100 // all leases have expired
 		for range 2 {
 			if err := s.RemoveGarbage(h, 1000); !errors.Is(err, ErrNotGarbage) {
 				t.Errorf("%s: %v", name, err)
@@ -59,14 +60,14 @@ func TestGarbageMark_ClearedByUse(t *testing.T) {
 	}
 }
 
-// What nobody asks for goes when it has been condemned for long enough; looking at
-// it to verify or to send it is no reliance.
+// TestRemoveGarbage_RemovesChunkAfterGracePeriod checks that an unused chunk can be removed once it
+// has been marked for long enough. Reading a chunk to verify or send it does not count as using it.
 func TestRemoveGarbage_RemovesChunkAfterGracePeriod(t *testing.T) {
 	dir, c := t.TempDir(), &fakeClock{1}
 	s := openStoreWithClock(t, dir, c)
 	h := mustPut(t, s, []byte("eggs"))
 	mustMarkGarbage(t, s, 10, h)
-	mustMarkGarbage(t, s, 20, h) // it stays so since 10
+	mustMarkGarbage(t, s, 20, h) // the mark keeps the time 10
 	s = openStoreWithClock(t, dir, c)
 	if _, err := s.Verify(h); err != nil {
 		t.Fatal(err)
@@ -88,7 +89,8 @@ func TestRemoveGarbage_RemovesChunkAfterGracePeriod(t *testing.T) {
 	}
 }
 
-// A list that is damaged anywhere may have lost a rescue: it counts for nothing.
+// TestGarbageList_DiscardedIfCorrupt checks that a garbage list with corruption anywhere is
+// ignored, because the lost record may have cleared a mark.
 func TestGarbageList_DiscardedIfCorrupt(t *testing.T) {
 	d, c := vfstest.New(1), &fakeClock{1}
 	open := func() *Store {
@@ -133,8 +135,8 @@ func TestGarbageList_DiscardedIfCorrupt(t *testing.T) {
 	}
 }
 
-// However the power goes: what was relied on since it was condemned is not condemned,
-// and is there.
+// TestMarkInUse_SurvivesPowerCuts checks that a chunk that was used after it was marked as garbage
+// is unmarked and present after any power cut.
 func TestMarkInUse_SurvivesPowerCuts(t *testing.T) {
 	for seed := range uint64(150) {
 		d, c, rng := vfstest.New(seed), &fakeClock{1}, rand.New(rand.NewPCG(seed, 9))
@@ -169,7 +171,8 @@ func TestMarkInUse_SurvivesPowerCuts(t *testing.T) {
 	}
 }
 
-// randomUseOrMark does one thing to one of ten chunks, and notes who may be relied on.
+// randomUseOrMark performs one random operation on one of ten chunks, and records in inUse which
+// chunks must survive.
 func randomUseOrMark(s *Store, rng *rand.Rand, now int64, inUse map[Hash]bool) error {
 	body := fmt.Appendf(nil, "chunk %d", rng.IntN(10))
 	h := Sum(body)
@@ -196,7 +199,8 @@ func randomUseOrMark(s *Store, rng *rand.Rand, now int64, inUse map[Hash]bool) e
 	return err
 }
 
-// A full disk keeps nobody from relying on a chunk.
+// TestMarkInUse_WorksOnFullDisk checks that a full disk does not prevent a garbage mark from being
+// cleared.
 func TestMarkInUse_WorksOnFullDisk(t *testing.T) {
 	d, c := vfstest.New(1), &fakeClock{1}
 	s, err := Open(simulatedDiskConfig(d, c))

@@ -2,26 +2,29 @@ package chunk
 
 import "fmt"
 
-// WriteGate is asked before a chunk of n bytes is written that is not here. Its error refuses the chunk; else done is told how it went.
+// WriteGate decides whether a new chunk of n bytes may be written. It rejects the chunk by
+// returning an error. Otherwise the store calls done after the write, reporting whether the chunk
+// was stored.
 type WriteGate func(h Hash, n int64) (done func(stored bool), err error)
 
+// admitAll is a [WriteGate] that admits every chunk.
 func admitAll(Hash, int64) (func(bool), error) { return func(bool) {}, nil }
 
-// GatedWriter is a way into a Store.
+// GatedWriter stores chunks in a [Store], subject to a [WriteGate].
 type GatedWriter struct {
 	store *Store
 	gate  WriteGate
 }
 
-// WithGate returns the way that leads through a gate.
+// WithGate returns a writer that consults gate before it writes a new chunk to the store.
 func (s *Store) WithGate(gate WriteGate) GatedWriter { return GatedWriter{s, gate} }
 
-// Put is Store.Put.
+// Put is like [Store.Put], but consults the gate.
 func (e GatedWriter) Put(b []byte) (Hash, error) {
 	c := computeContentCRC(b)
 	h := Sum(b)
 	trackAndAdmit := func(h Hash, n int64) (func(bool), error) {
-		if n < MaxSize { // a file of many chunks would crowd out the small ones
+		if n < MaxSize { // a file of many full chunks would crowd out the small files
 			e.store.recentlyAdded.add(h)
 		}
 		return e.gate(h, n)
@@ -33,7 +36,7 @@ func (e GatedWriter) Put(b []byte) (Hash, error) {
 	return h, nil
 }
 
-// PutNamed is Store.PutNamed.
+// PutNamed is like [Store.PutNamed], but consults the gate.
 func (e GatedWriter) PutNamed(h Hash, b []byte) error {
 	c := computeContentCRC(b)
 	if Sum(b) != h {

@@ -8,29 +8,29 @@ import (
 	"fmt"
 )
 
-// MaxSize is the most bytes that a chunk holds: 1 MiB.
+// MaxSize is the maximum size of a chunk in bytes (1 MiB).
 const MaxSize = 1 << 20
 
-// Hash names a chunk: the SHA-256 of its bytes. As text it is 64 lower-case hex
-// digits, in CBOR a byte string of 32 bytes.
+// Hash identifies a chunk by the SHA-256 hash of its contents. Its text form is 64 lower-case hex
+// digits. Its CBOR form is a byte string of 32 bytes.
 type Hash [sha256.Size]byte
 
-// errBadHash says that a text or record is no hash.
+// errBadHash means that a text or CBOR value is not a valid [Hash].
 var errBadHash = errors.New("not the name of a chunk")
 
-// Sum returns the name of the bytes.
+// Sum returns the hash of b.
 func Sum(b []byte) Hash { return sha256.Sum256(b) }
 
-// String returns 64 lower-case hex digits.
+// String returns the hash as 64 lower-case hex digits.
 func (h Hash) String() string { return hex.EncodeToString(h[:]) }
 
-// IsZero reports whether the hash names nothing.
+// IsZero reports whether h is the zero value, which identifies no chunk.
 func (h Hash) IsZero() bool { return h == Hash{} }
 
-// Compare orders hashes by their bytes, for slices.SortFunc.
+// Compare orders hashes by their bytes, for use with slices.SortFunc.
 func (h Hash) Compare(g Hash) int { return bytes.Compare(h[:], g[:]) }
 
-// ParseHash reads what String wrote, and nothing else.
+// ParseHash parses a hash. It accepts only the format that [Hash.String] produces.
 func ParseHash(s string) (Hash, error) {
 	var h Hash
 	if len(s) != 2*len(h) {
@@ -42,25 +42,25 @@ func ParseHash(s string) (Hash, error) {
 	return h, nil
 }
 
-// MarshalText returns String.
+// MarshalText encodes the hash in the format of [Hash.String].
 func (h Hash) MarshalText() ([]byte, error) { return []byte(h.String()), nil }
 
-// UnmarshalText reads what MarshalText wrote.
+// UnmarshalText decodes the output of [Hash.MarshalText].
 func (h *Hash) UnmarshalText(b []byte) (err error) {
 	*h, err = ParseHash(string(b))
 	return err
 }
 
-// cborHashHeader is the head of a CBOR byte string of 32 bytes (RFC 8949 §3.1).
+// cborHashHeader is the header of a CBOR byte string of 32 bytes (RFC 8949 §3.1).
 var cborHashHeader = [...]byte{0x58, sha256.Size}
 
-// MarshalCBOR returns the hash as a byte string.
+// MarshalCBOR encodes the hash as a CBOR byte string.
 func (h Hash) MarshalCBOR() ([]byte, error) {
 	return append(append(make([]byte, 0, len(cborHashHeader)+len(h)), cborHashHeader[:]...), h[:]...), nil
 }
 
-// UnmarshalCBOR accepts a byte string of exactly 32 bytes. (Left to the codec, a
-// shorter string or an array of numbers would pass too, and one hash would have many encodings.)
+// UnmarshalCBOR accepts only a byte string of exactly 32 bytes. The default decoder would also
+// accept a shorter string or an array of numbers, which would give one hash many encodings.
 func (h *Hash) UnmarshalCBOR(b []byte) error {
 	if len(b) != len(cborHashHeader)+len(h) || [len(cborHashHeader)]byte(b) != cborHashHeader {
 		return fmt.Errorf("%w: %d bytes of CBOR", errBadHash, len(b))

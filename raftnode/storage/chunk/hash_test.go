@@ -9,7 +9,7 @@ import (
 )
 
 func TestSumIsSHA256(t *testing.T) {
-	const want = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad" // FIPS 180-2, "abc"
+	const want = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad" // FIPS 180-2 test vector for "abc"
 	if got := Sum([]byte("abc")).String(); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}

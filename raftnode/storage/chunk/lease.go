@@ -18,14 +18,16 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// Lease promises to keep the chunks until the given time, in milliseconds since
-// the Unix epoch, and reports which of them are here and on disk. The others are
-// promised too, should they come. On return the promise is on disk; a lease only ever gets longer.
+// Lease guarantees that the chunks are kept until the given time, in milliseconds since the Unix
+// epoch. It reports for each chunk whether it is durably stored here. The lease also covers missing
+// chunks, in case they arrive later. The lease is on disk when Lease returns. A lease can be
+// extended but never shortened.
 func (s *Store) Lease(hs []Hash, until int64) (have []bool, err error) {
 	return s.LeaseToHolder(AllHolders, hs, until)
 }
 
-// LeaseToHolder is Lease for somebody who can be asked whether he still relies on it; see Watch.
+// LeaseToHolder is like [Store.Lease], but records the holder, who can later be asked whether the
+// chunks are still needed. See [UsageWatch].
 func (s *Store) LeaseToHolder(holder HolderSet, hs []Hash, until int64) (have []bool, err error) {
 	if s.stopped.Load() {
 		return nil, fmt.Errorf("lease chunks: %w", ErrStopped)
@@ -65,14 +67,14 @@ func (s *Store) recordLease(holder HolderSet, hs []Hash, until int64) error {
 	return nil
 }
 
-// LeaseHolders returns who has a lease of the chunk that is running.
+// LeaseHolders returns the holders of the active leases on a chunk.
 func (s *Store) LeaseHolders(h Hash) HolderSet {
 	s.leaseMu.Lock()
 	defer s.leaseMu.Unlock()
 	return s.leases.activeHolders(h, s.cfg.Now())
 }
 
-// IsLeased reports whether a lease of the chunk is running.
+// IsLeased reports whether a chunk has an active lease.
 func (s *Store) IsLeased(h Hash) bool {
 	s.leaseMu.Lock()
 	defer s.leaseMu.Unlock()
@@ -80,51 +82,57 @@ func (s *Store) IsLeased(h Hash) bool {
 }
 
 const (
-	// leaseRecordSize is the length of one record on disk: hash, end (milliseconds since
-	// the Unix epoch, big-endian), CRC-32C of both. Each record stands for itself:
-	// one that is torn is passed over. The latest end of a hash counts.
+	// leaseRecordSize is the size of one record on disk. A record contains the hash, the expiry
+	// time (milliseconds since the Unix epoch, big-endian), and the CRC-32C of both. Records are
+	// independent of each other, and a torn record is skipped. The latest expiry time for a hash
+	// takes precedence.
 	leaseRecordSize = len(Hash{}) + 8 + 4
-	// leaseBlockSize is what records are padded to, in bytes. A block that was synced is never
-	// written again, because a power cut may leave nonsense in one that is being written.
+	// leaseBlockSize is the size in bytes to which groups of records are padded. A block that has
+	// been synced is never written again, because a power cut may leave garbage in a block that is
+	// being written.
 	leaseBlockSize = 4096
-	// compactionSlackBlocks is how many blocks more than twice those that it had when it was last
-	// written anew the file may have before it is written anew again.
+	// compactionSlackBlocks determines when the file is compacted. The file is rewritten when it
+	// would exceed twice its size after the last rewrite by more than this many blocks.
 	compactionSlackBlocks = 64
 )
 
-// maxLeaseFileSize is the size in bytes above which the file is not read: 24 million leases.
+// maxLeaseFileSize is the size in bytes above which the lease file is not read. It corresponds to
+// 24 million leases.
 const maxLeaseFileSize = 1 << 30
 
-// leaseTable is the file of promises. Callers of Store hold leaseMu around every method.
+// leaseTable holds the leases in memory and in the lease file. Store.leaseMu must be held for every
+// method call.
 type leaseTable struct {
 	fs            vfs.FS
 	path          string
-	file          vfs.File // nil after a failed write: what is in it is not known
-	fileSize      int64    // of file
-	compactedSize int64    // size of file when it was last written anew
+	file          vfs.File // nil after a failed write, when its contents are unknown
+	fileSize      int64    // current size of the file
+	compactedSize int64    // size of the file after its last rewrite
 	expiryByHash  map[Hash]int64
-	holdersByHash map[Hash]HolderSet // not in the file
+	holdersByHash map[Hash]HolderSet // not stored in the file
 }
 
 func openLeaseTable(cfg Config) (leaseTable, error) {
 	l := leaseTable{fs: cfg.FS, path: path.Join(cfg.Dir, statedir.LeasesFile), expiryByHash: map[Hash]int64{}, holdersByHash: map[Hash]HolderSet{}}
 	b, err := readFile(l.fs, l.path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		cfg.Logger.Warn("leases unreadable", "err", err) // what they kept still has the week of all garbage
+		cfg.Logger.Warn("leases unreadable", "err", err) // the chunks still have the one-week grace period for garbage
 	}
 	bad := l.loadRecords(b)
 	if bad > 0 {
 		cfg.Logger.Warn("lease records unreadable", "records", bad)
 	}
-	// What a killed program had written may not be synced; a new file is. On a full
-	// disk chunks can still be read: then the next lease writes the file, or is refused.
+	// A killed process may have left unsynced data in the file. Rewriting the file makes it
+	// durable. A full disk is not an error here, because chunks can still be read. The next lease
+	// then either writes the file or is rejected.
 	if err := l.rewrite(cfg.Now()); err != nil && !vfs.IsDiskFull(err) {
 		return leaseTable{}, err
 	}
 	return l, nil
 }
 
-// loadRecords takes in the records of the file and returns how many are bad.
+// loadRecords loads the records in b, the contents of the lease file, and returns the number of
+// corrupt records.
 func (l *leaseTable) loadRecords(b []byte) (bad int) {
 	for rec := range splitLeaseRecords(b) {
 		if h, expiry, ok := parseLeaseRecord(rec); ok {
@@ -136,7 +144,7 @@ func (l *leaseTable) loadRecords(b []byte) (bad int) {
 	return bad
 }
 
-// splitLeaseRecords cuts a file into its records, without the padding.
+// splitLeaseRecords splits the contents of a lease file into records, skipping the padding.
 func splitLeaseRecords(b []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for block := range slices.Chunk(b, leaseBlockSize) {
@@ -150,9 +158,11 @@ func splitLeaseRecords(b []byte) iter.Seq[[]byte] {
 	}
 }
 
-// isActive reports whether a lease of h runs.
+// isActive reports whether h has an active lease.
 func (l *leaseTable) isActive(h Hash, now time.Time) bool { return l.expiryByHash[h] > now.UnixMilli() }
 
+// activeHolders returns the holders of the active lease on h. A lease that was loaded from disk is
+// held by [AllHolders].
 func (l *leaseTable) activeHolders(h Hash, now time.Time) HolderSet {
 	if !l.isActive(h, now) {
 		return 0
@@ -160,7 +170,7 @@ func (l *leaseTable) activeHolders(h Hash, now time.Time) HolderSet {
 	return cmp.Or(l.holdersByHash[h], AllHolders)
 }
 
-// extend makes the leases of hs end at until, or later where they already do.
+// extend extends the leases of hs to until. Leases that already expire later are unchanged.
 func (l *leaseTable) extend(hs []Hash, until int64, now time.Time) error {
 	var longer []Hash
 	for _, h := range hs {
@@ -180,6 +190,8 @@ func (l *leaseTable) extend(hs []Hash, until int64, now time.Time) error {
 	return nil
 }
 
+// appendRecords durably appends a record for each hash. It rewrites the file first if the file has
+// grown too large.
 func (l *leaseTable) appendRecords(hs []Hash, until int64, now time.Time) error {
 	var b []byte
 	for _, h := range hs {
@@ -198,7 +210,7 @@ func (l *leaseTable) appendRecords(hs []Hash, until int64, now time.Time) error 
 	return nil
 }
 
-// rewrite replaces the file by one that has only the leases in force.
+// rewrite replaces the file with one that contains only the active leases.
 func (l *leaseTable) rewrite(now time.Time) error {
 	if err := l.close(); err != nil {
 		return err
@@ -227,7 +239,8 @@ func (l *leaseTable) close() error {
 	return err
 }
 
-// appendLeaseRecord appends a record, in a new block when it does not fit into the last.
+// appendLeaseRecord appends a lease record to b. The record starts a new block if it does not fit
+// in the last one.
 func appendLeaseRecord(b []byte, h Hash, expiry int64) []byte {
 	if len(b)%leaseBlockSize+leaseRecordSize > leaseBlockSize {
 		b = padToBlock(b)
@@ -238,7 +251,7 @@ func appendLeaseRecord(b []byte, h Hash, expiry int64) []byte {
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b[start:], crc32.MakeTable(crc32.Castagnoli)))
 }
 
-// padToBlock fills the last block with zeros.
+// padToBlock pads b with zeros to a multiple of leaseBlockSize.
 func padToBlock(b []byte) []byte {
 	if rest := len(b) % leaseBlockSize; rest > 0 {
 		b = append(b, make([]byte, leaseBlockSize-rest)...)

@@ -14,7 +14,7 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// fakeClock is a clock that a test turns by hand.
+// fakeClock is a clock that the test sets manually.
 type fakeClock struct{ unixMillis int64 }
 
 func (c *fakeClock) now() time.Time { return time.UnixMilli(c.unixMillis) }
@@ -41,7 +41,7 @@ func TestLease_PreventsRemoval(t *testing.T) {
 	if got := mustLease(t, s, 2000, present, expected); !slices.Equal(got, []bool{true, false}) {
 		t.Errorf("have %v", got)
 	}
-	mustLease(t, s, 1500, present) // a lease gets no shorter
+	mustLease(t, s, 1500, present) // must not shorten the lease
 	mustPut(t, s, []byte("coming"))
 
 	s = openStoreWithClock(t, dir, c)
@@ -114,7 +114,7 @@ func FuzzParseLease(f *testing.F) {
 	})
 }
 
-// unreadableListsFS is a disk on which no list can be read.
+// unreadableListsFS is a file system on which the lease file and the garbage list cannot be opened.
 type unreadableListsFS struct{ vfs.OS }
 
 func (d unreadableListsFS) OpenFile(name string, flag int) (vfs.File, error) {

@@ -13,30 +13,31 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// prefixDir is one of the 256 directories that chunks lie in.
+// prefixDir is one of the 256 directories that hold chunks. The first byte of a chunk's hash
+// selects its directory.
 type prefixDir struct {
 	path string
 
-	// mu guards what follows, and the names in the folder against change.
+	// mu guards the fields below, and is held while file names in the directory change.
 	mu               sync.Mutex
 	created          bool
-	tempFilesRemoved bool   // of the temporary files of earlier runs
-	renameCount      uint64 // names given so far; 1 from the start, as a killed program may have left names unsynced
-	usageKnown       bool   // chunks and bytes are true
+	tempFilesRemoved bool   // temporary files from earlier runs have been removed
+	renameCount      uint64 // starts at 1, because a killed process may have left renames unsynced
+	usageKnown       bool   // chunkCount and totalBytes are valid
 
-	// chunkCount and bytes may be read without mu, which is held while the disk is looked at.
+	// chunkCount and totalBytes may be read without mu, which is held during disk access.
 	chunkCount, totalBytes atomic.Int64
 
-	// syncMu lets one sync run at a time, so that concurrent puts share it, and
-	// guards synced: how many of the names given are durable. It is taken before mu.
+	// syncMu allows only one sync at a time, so that concurrent puts share a sync. It guards
+	// syncedRenames, the number of renames that are durable. It is acquired before mu.
 	syncMu        sync.Mutex
 	syncedRenames uint64
 }
 
 func (f *prefixDir) chunkPath(h Hash) string { return path.Join(f.path, h.String()) }
 
-// removeTempFiles removes what a crash left half-written, before this run writes anything there. The folder
-// need not exist. Callers hold mu.
+// removeTempFiles removes the temporary files left by a crash, before this run writes anything to
+// the directory. The directory need not exist. The caller must hold mu.
 func (f *prefixDir) removeTempFiles(fsys vfs.FS) error {
 	if f.tempFilesRemoved {
 		return nil
@@ -57,7 +58,7 @@ func (f *prefixDir) removeTempFiles(fsys vfs.FS) error {
 	return err
 }
 
-// ensureExists makes the folder at its first use.
+// ensureExists creates the directory and removes old temporary files when it is first used.
 func (f *prefixDir) ensureExists(fsys vfs.FS) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -72,7 +73,7 @@ func (f *prefixDir) ensureExists(fsys vfs.FS) error {
 	return err
 }
 
-// rename gives a synced temporary file its name. It is durable after sync.
+// rename gives a synced temporary file its final name. The name is durable after the next sync.
 func (f *prefixDir) rename(fsys vfs.FS, temp, name string) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -82,7 +83,7 @@ func (f *prefixDir) rename(fsys vfs.FS, temp, name string) error {
 	return fsys.Rename(temp, name)
 }
 
-// sync makes every name given before the call durable.
+// sync makes all renames before the call durable.
 func (f *prefixDir) sync(fsys vfs.FS) error {
 	want := f.currentRenameCount()
 	f.syncMu.Lock()
@@ -90,7 +91,7 @@ func (f *prefixDir) sync(fsys vfs.FS) error {
 	if f.syncedRenames >= want {
 		return nil
 	}
-	want = f.currentRenameCount() // later ones come along
+	want = f.currentRenameCount() // this sync also covers later renames
 	if err := fsys.SyncDir(f.path); err != nil {
 		return err
 	}
@@ -104,11 +105,11 @@ func (f *prefixDir) currentRenameCount() uint64 {
 	return f.renameCount
 }
 
-// adjustUsage adds the file of that name, if there is one, to the count, once there is
-// one; sign -1 takes it away. Callers hold mu.
+// adjustUsage adds the named file, if it exists, to the usage counters. A sign of -1 subtracts it.
+// The method does nothing until the directory has been scanned. The caller must hold mu.
 func (f *prefixDir) adjustUsage(fsys vfs.FS, name string, sign int) {
 	if !f.usageKnown {
-		return // a look at the file would cost an open
+		return // avoids opening the file
 	}
 	if size, ok := fileSize(fsys, name); ok {
 		f.chunkCount.Add(int64(sign))
@@ -116,12 +117,12 @@ func (f *prefixDir) adjustUsage(fsys vfs.FS, name string, sign int) {
 	}
 }
 
-// usage returns the count, and makes it at the first call.
+// usage returns the usage counters. The first call scans the directory.
 func (f *prefixDir) usage(fsys vfs.FS) (chunks int, bytes int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if !f.usageKnown {
-		_ = f.removeTempFiles(fsys) // make tries again
+		_ = f.removeTempFiles(fsys) // ensureExists retries after a failure
 		hs, err := f.listChunks(fsys)
 		if err != nil {
 			return 0, 0
@@ -134,7 +135,8 @@ func (f *prefixDir) usage(fsys vfs.FS) (chunks int, bytes int64) {
 	return int(f.chunkCount.Load()), f.totalBytes.Load()
 }
 
-// listChunks returns the chunks in the folder, in order; other names are passed over.
+// listChunks returns the hashes of the chunks in the directory, in ascending order. It skips other
+// files.
 func (f *prefixDir) listChunks(fsys vfs.FS) ([]Hash, error) {
 	names, err := fsys.ReadDir(f.path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -149,7 +151,8 @@ func (f *prefixDir) listChunks(fsys vfs.FS) ([]Hash, error) {
 	return hs, err
 }
 
-// removeChunkFile takes the name away by act, which removes or renames the file. Callers hold mu.
+// removeChunkFile calls act, which removes or renames the named file, and updates the usage
+// counters. The caller must hold mu.
 func (f *prefixDir) removeChunkFile(fsys vfs.FS, name string, act func() error) error {
 	f.adjustUsage(fsys, name, -1)
 	err := act()

@@ -8,11 +8,13 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// minLargeChunkSize is from how many bytes on a chunk is read into a buffer that serves again, and has a stamp.
+// minLargeChunkSize is the size in bytes from which a chunk is read into a pooled buffer and has a
+// CRC label.
 const minLargeChunkSize = MaxSize / 4
 
-// Get returns the chunk, verified: by its stamp, or else by its name. ErrMissing when it is not here; ErrDamaged,
-// once, when it had rotted. The bytes are the caller's, who may Recycle them.
+// Get returns the contents of a chunk, verified by its CRC label or else by its hash. It returns
+// [ErrMissing] if the store does not have the chunk. If the chunk is corrupt, it returns
+// [ErrDamaged] once. The caller owns the result and may pass it to [Store.RecycleBuffer].
 func (s *Store) Get(h Hash) ([]byte, error) {
 	s.accessCount.Add(1)
 	b, err := s.readChunk(h, verifyByCRC)
@@ -25,8 +27,9 @@ func (s *Store) Get(h Hash) ([]byte, error) {
 	return b, nil
 }
 
-// RecycleBuffer takes the bytes of a chunk that nobody looks at any more, to read another one into them.
-// To leave them to the garbage collector costs as much as reading and sending them.
+// RecycleBuffer takes back the buffer of a chunk that is not referenced anymore, so that another
+// chunk can be read into it. Leaving these buffers to the garbage collector costs as much as
+// reading and sending the chunks.
 func (s *Store) RecycleBuffer(b []byte) {
 	if cap(b) == MaxSize {
 		s.bufferPool.Put((*[MaxSize]byte)(b[:MaxSize]))
@@ -43,18 +46,19 @@ func (s *Store) allocBuffer(size int64) []byte {
 	return make([]byte, size, MaxSize)
 }
 
-// verifyMode says how hard a read looks.
+// verifyMode selects how thoroughly a read verifies a chunk.
 type verifyMode int
 
 const (
-	verifyByCRC          verifyMode = iota // a stamp that fits will do
-	verifyByHash                           // the SHA-256 decides
-	verifyByHashUncached                   // the same, of what the disk itself has
+	verifyByCRC          verifyMode = iota // a matching CRC label is enough
+	verifyByHash                           // always check the SHA-256 hash
+	verifyByHashUncached                   // check the hash and bypass the page cache
 )
 
 func (s *Store) readVerified(h Hash) ([]byte, error) { return s.readChunk(h, verifyByHash) }
 
-// readChunk reads a chunk. One that proves to be whole by its name has the right stamp afterwards.
+// readChunk reads a chunk and verifies it as mode specifies. If the hash shows that the chunk is
+// intact, a missing or wrong CRC label is rewritten.
 func (s *Store) readChunk(h Hash, mode verifyMode) ([]byte, error) {
 	f, err := s.cfg.FS.OpenFile(s.prefixDirOf(h).chunkPath(h), os.O_RDONLY)
 	if err != nil {
@@ -83,7 +87,7 @@ func (s *Store) readChunk(h Hash, mode verifyMode) ([]byte, error) {
 	return b, nil
 }
 
-// readAll reads a file of at most limit bytes.
+// readAll reads a whole file of at most limit bytes.
 func readAll(f vfs.File, limit int64) ([]byte, error) {
 	return readIntoBuffer(f, limit, func(size int64) []byte { return make([]byte, size) })
 }

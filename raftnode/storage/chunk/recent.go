@@ -2,10 +2,11 @@ package chunk
 
 import "sync"
 
-// maxRecentChunks is of how many chunks it is remembered that they are news.
+// maxRecentChunks is the maximum number of chunks in a recentChunkSet.
 const maxRecentChunks = 1024
 
-// recentChunkSet is the chunks that were lately made at this box.
+// recentChunkSet holds the hashes of chunks that were recently created at this box. It is cleared
+// when it is full.
 type recentChunkSet struct {
 	mu     sync.Mutex
 	hashes map[Hash]bool
@@ -20,8 +21,9 @@ func (n *recentChunkSet) add(h Hash) {
 	n.hashes[h] = true
 }
 
-// TakeRecentlyAdded reports, once, that a Put brought a chunk lately which was not here before: other boxes
-// are not likely to have it. It is a guess, and may forget.
+// TakeRecentlyAdded reports whether [Store.Put] recently added the chunk to the store, in which
+// case other boxes are unlikely to have it. It returns true at most once per chunk. The result is
+// only a hint, because the store may forget recent chunks.
 func (s *Store) TakeRecentlyAdded(h Hash) bool {
 	s.recentlyAdded.mu.Lock()
 	defer s.recentlyAdded.mu.Unlock()

@@ -14,11 +14,12 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// corruptChunkSet is the chunks that were found damaged and set aside, until somebody asks.
+// corruptChunkSet holds the chunks that were found corrupt and quarantined, until
+// [Store.TakeCorrupt] collects them.
 type corruptChunkSet struct {
 	mu     sync.Mutex
 	hashes map[Hash]bool
-	notify chan struct{} // holds a token while lost is not empty
+	notify chan struct{} // signaled when a chunk is added
 }
 
 func newCorruptChunkSet() *corruptChunkSet {
@@ -35,11 +36,12 @@ func (l *corruptChunkSet) add(h Hash) {
 	}
 }
 
-// CorruptionDetected has a token while TakeCorrupt has something to return.
+// CorruptionDetected returns a channel that is signaled when [Store.TakeCorrupt] has chunks to
+// return.
 func (s *Store) CorruptionDetected() <-chan struct{} { return s.corrupt.notify }
 
-// TakeCorrupt returns the chunks that were found damaged since the last call, whoever
-// read them, in the order of their names. They are missing since.
+// TakeCorrupt returns the chunks that any read has found corrupt since the last call, sorted by
+// hash. These chunks have been missing from the store since then.
 func (s *Store) TakeCorrupt() []Hash {
 	l := s.corrupt
 	l.mu.Lock()
@@ -49,12 +51,13 @@ func (s *Store) TakeCorrupt() []Hash {
 	return hs
 }
 
-// AccessCount counts the chunks that were put and got since Open: who wants to leave the
-// disk to people looks whether it grows.
+// AccessCount returns how many chunks have been stored or read since [Open]. Background work can
+// watch this counter in order to leave the disk to users while it grows.
 func (s *Store) AccessCount() uint64 { return s.accessCount.Load() }
 
-// Verify reads a chunk from the disk itself, as far as the system allows, holds it against its name, and
-// returns its size in bytes. ErrMissing and ErrDamaged are those of Get.
+// Verify reads a chunk, bypassing the page cache as far as the system allows, and checks it against
+// its hash. It returns the chunk's size in bytes. It returns [ErrMissing] and [ErrDamaged] in the
+// same cases as [Store.Get].
 func (s *Store) Verify(h Hash) (size int64, err error) {
 	b, err := s.readChunk(h, verifyByHashUncached)
 	if errors.Is(err, ErrDamaged) {
@@ -67,15 +70,16 @@ func (s *Store) Verify(h Hash) (size int64, err error) {
 	return int64(len(b)), nil
 }
 
-// dropCache has the next read of a file come from the disk, and what was read not
-// push what people use out of memory. A file system that cannot do so still reads.
+// dropCache evicts a file from the page cache. The next read then comes from the disk, and scrubbed
+// data does not displace the data that users need. Reads still work on a file system that cannot do
+// this.
 func dropCache(f vfs.File) {
 	if c, ok := f.(interface{ DropCache() error }); ok {
 		_ = c.DropCache()
 	}
 }
 
-// AllAfter visits the chunks whose names are above h, as All does.
+// AllAfter is like [Store.All], but yields only the hashes that are greater than h.
 func (s *Store) AllAfter(h Hash) iter.Seq[Hash] {
 	return func(yield func(Hash) bool) {
 		for i := int(h[0]); i < len(s.prefixDirs); i++ {
@@ -88,9 +92,12 @@ func (s *Store) AllAfter(h Hash) iter.Seq[Hash] {
 	}
 }
 
-// RecentlyWritten returns the chunks that were written last before Open, up to so long before the newest of them:
-// those that a disk may have lost which confirms what it has not written. It is to be asked once; it looks
-// at every file, and finds none on a file system that cannot tell, or when ctx ends.
+// RecentlyWritten returns the chunks that were written last before [Open]: the newest one, and
+// those written up to the duration within before it. These are the chunks that may be lost if a
+// disk acknowledges data that it has not written.
+//
+// The method examines every file and should be called only once. It returns nothing if the file
+// system does not report write times, or if ctx is done.
 func (s *Store) RecentlyWritten(ctx context.Context, within time.Duration) []Hash {
 	written := map[Hash]time.Time{}
 	var newest time.Time
@@ -119,7 +126,7 @@ func syncMapContains(m *sync.Map, h Hash) bool {
 	return ok
 }
 
-// modTime returns when a chunk was written, zero when nobody can tell.
+// modTime returns when a chunk was written, or the zero time if that is unknown.
 func (s *Store) modTime(h Hash) (t time.Time) {
 	f, err := s.cfg.FS.OpenFile(s.prefixDirOf(h).chunkPath(h), os.O_RDONLY)
 	if err != nil {
@@ -127,11 +134,12 @@ func (s *Store) modTime(h Hash) (t time.Time) {
 	}
 	defer f.Close()
 	if w, ok := f.(interface{ ModTime() (time.Time, error) }); ok {
-		t, _ = w.ModTime() // zero with an error
+		t, _ = w.ModTime() // an error yields the zero time
 	}
 	return t
 }
 
+// listPrefixDir returns the chunks in directory i. It logs an error instead of returning it.
 func (s *Store) listPrefixDir(i int) []Hash {
 	hs, err := s.prefixDirs[i].listChunks(s.cfg.FS)
 	if err != nil {

@@ -7,24 +7,26 @@ import (
 	"io/fs"
 )
 
-// HolderSet is a set of those to whom chunks are leased. Two names may count as the same
-// holder: then a chunk stays longer, never shorter.
+// HolderSet is a set of lease holders, stored as a bit mask. Two names may map to the same bit.
+// That can only keep a chunk longer, never shorter.
 type HolderSet uint64
 
-// AllHolders holds the leases from before the store was opened.
+// AllHolders is the set of all holders. It is used for leases from before the store was opened.
 const AllHolders = ^HolderSet(0)
 
-// HolderSetOf returns the set of one; sets are joined by |.
+// HolderSetOf returns the set that contains only the named holder. Sets are combined with the |
+// operator.
 func HolderSetOf(name string) HolderSet { return 1 << (crc32.ChecksumIEEE([]byte(name)) % 64) }
 
-// UsageWatch is for removing chunks that have not waited. It notes who comes to rely on one while
-// its owner finds out who did before. Nothing of it is on the disk, which may be full.
+// UsageWatch allows chunks to be removed without a grace period. It records which chunks come into
+// use while the caller finds out which chunks were in use before. It stores nothing on disk,
+// because the disk may be full.
 type UsageWatch struct {
 	store      *Store
-	usedChunks map[Hash]bool // guarded by condemned.mu
+	usedChunks map[Hash]bool // guarded by garbageList.mu
 }
 
-// WatchUsage begins one. The caller ends it.
+// WatchUsage starts a [UsageWatch]. The caller must stop it.
 func (store *Store) WatchUsage() *UsageWatch {
 	w := &UsageWatch{store, map[Hash]bool{}}
 	store.garbage.mu.Lock()
@@ -33,17 +35,19 @@ func (store *Store) WatchUsage() *UsageWatch {
 	return w
 }
 
-// Stop ends the watch: it removes nothing any more.
+// Stop ends the watch. The watch cannot remove chunks afterwards.
 func (w *UsageWatch) Stop() {
 	w.store.garbage.mu.Lock()
 	defer w.store.garbage.mu.Unlock()
 	delete(w.store.garbage.watches, w)
 }
 
-// Remove removes a chunk; one that is not here is no error. Of its leases only those of the
-// silent count (ErrLeased): the others have said since the watch began that they do not need it.
+// Remove removes a chunk. A missing chunk is not an error. Only leases of the unresponsive holders
+// prevent the removal, with [ErrLeased]. All other holders must have confirmed since the watch
+// began that they do not need the chunk.
 //
-// Invariant: no chunk is removed that Put, Has or Lease has reported since the watch began (ErrNotGarbage).
+// Invariant: a chunk is never removed if [Store.Put], [Store.Has] or [Store.Lease] has reported it
+// since the watch began. Remove returns [ErrNotGarbage] for such a chunk.
 func (w *UsageWatch) Remove(h Hash, unresponsive HolderSet) error {
 	s := w.store
 	s.leaseMu.Lock()
@@ -70,7 +74,8 @@ func (s *Store) unlink(h Hash) error {
 	return nil
 }
 
-// SizeOf returns the bytes of a chunk, zero when it is not here. Unlike Has it promises nothing.
+// SizeOf returns the size of a chunk in bytes, or zero if the store does not have it. Unlike
+// [Store.Has], it does not protect the chunk from removal.
 func (s *Store) SizeOf(h Hash) int64 {
 	size, _ := fileSize(s.cfg.FS, s.prefixDirOf(h).chunkPath(h))
 	return size

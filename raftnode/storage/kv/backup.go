@@ -15,33 +15,38 @@ import (
 	"redhen/provision/statedir"
 )
 
-// maxBacklogKeys is how many changed keys are remembered for the second copy; beyond, it is written anew.
+// maxBacklogKeys is the maximum number of changed keys that are tracked for the backup copy. If
+// more keys change, the backup is rewritten in full.
 const maxBacklogKeys = 1 << 18
 
+// errBackupMismatch means that the backup copy cannot be updated incrementally, because it does not
+// match the primary file.
 var errBackupMismatch = errors.New("the second copy is not of this state")
 
-// backupCopy is the second copy of a Store: a state file like the first, which has what that had a little earlier.
+// backupCopy is the backup copy of a [Store]. It is an ordinary state file that holds a slightly
+// earlier state of the primary file.
 type backupCopy struct {
-	appliedIndex atomic.Uint64 // see Second
+	appliedIndex atomic.Uint64 // see BackupIndex
 
-	mu         sync.Mutex // taken behind life and before flushing; who holds life alone needs none
-	store      *Store     // nil: not open
-	openLazily bool       // it need not be read whole to be opened
+	mu         sync.Mutex // acquired after dbMu and before flushMu; not needed under dbMu's write lock
+	store      *Store     // nil if the backup is not open
+	openLazily bool       // the backup may be opened with OpenLazy
 }
 
 func (c *backupCopy) close() {
 	if c.store != nil {
-		_ = c.store.Close() // it is held against the first before it is used again
+		_ = c.store.Close() // the backup is compared with the primary before its next use
 	}
 	c.store = nil
 	c.appliedIndex.Store(0)
 }
 
-// backupBacklog is what a copy lacks that has a position and a sum.
+// backupBacklog lists the keys that have changed since the state had a given position and checksum
+// sum. A backup copy at that position lacks exactly these changes.
 type backupBacklog struct {
 	basePosition raftPosition
 	baseSum      uint64
-	changedKeys  map[string]struct{} // nil: too many
+	changedKeys  map[string]struct{} // nil if there are too many
 }
 
 func newBackupBacklog(at raftPosition, sum uint64) backupBacklog {
@@ -59,16 +64,22 @@ func (l *backupBacklog) add(c *changeSet) {
 	})
 }
 
-// BackupIndex returns the index of the last entry in the second copy; zero while UpdateBackup has not vouched for one.
+// BackupIndex returns the index of the last entry in the backup copy. It returns zero until
+// [Store.UpdateBackup] has confirmed a valid backup.
 func (s *Store) BackupIndex() uint64 { return s.backup.appliedIndex.Load() }
 
-// ReplayFunc applies the entries to a second copy that follow its last, up to an index.
+// ReplayFunc applies to a backup copy the raft entries after its last applied one, up to and
+// including the given index.
 type ReplayFunc func(backup *Store, upTo uint64) error
 
-// UpdateBackup flushes, and brings the second copy to the same state, by writing what has changed. What it lacked
-// when the store was opened, as after a power cut, it gets from replay, unless that is nil. One that
-// is missing, damaged or of another state is written anew, if room allows so many bytes. After an error there is
-// none, unless the first is the one that is broken. Apply, Flush and View go on meanwhile.
+// UpdateBackup flushes the store and brings the backup copy to the same state by writing the
+// changed records. If the backup was already behind when the store was opened, as after a power
+// cut, replay supplies the missing entries, unless it is nil.
+//
+// A backup that is missing, damaged or of a different state is rewritten in full, provided that
+// hasSpace returns true for the required number of bytes. After an error there is no backup, unless
+// it is the primary file that is broken. [Store.Apply], [Store.Flush] and [Store.View] can run in
+// the meantime.
 func (s *Store) UpdateBackup(hasSpace func(bytes int64) bool, replay ReplayFunc) error {
 	s.dbMu.RLock()
 	defer s.dbMu.RUnlock()
@@ -80,7 +91,8 @@ func (s *Store) UpdateBackup(hasSpace func(bytes int64) bool, replay ReplayFunc)
 	if s.checkFileInPlace() == nil && s.updateBackupIncrementally(replay) == nil {
 		return nil
 	}
-	// Invariant: the second is given up only for a first that was just seen to be whole.
+	// Invariant: the backup is discarded only if the primary file has just been verified to be
+	// intact.
 	err := s.verifyOpenFile(context.Background())
 	if err == nil {
 		err = s.rewriteBackup(hasSpace)
@@ -105,7 +117,8 @@ func (s *Store) openBackup() (err error) {
 	return err
 }
 
-// updateBackupIncrementally writes to the second copy what it lacks.
+// updateBackupIncrementally flushes the store and writes the changes that the backup copy lacks to
+// it.
 func (s *Store) updateBackupIncrementally(replay ReplayFunc) error {
 	if err := s.openBackup(); err != nil {
 		return err
@@ -145,7 +158,8 @@ func (s *Store) updateBackupIncrementally(replay ReplayFunc) error {
 	return err
 }
 
-// replayToBacklog brings a second copy to where a lag begins. Nothing is written unless it comes to that very state.
+// replayToBacklog is called on a backup copy. It replays raft entries up to the position at which a
+// backlog begins. Nothing is written unless the result is exactly the expected state.
 func (s *Store) replayToBacklog(to backupBacklog, replay ReplayFunc) error {
 	err := replay(s, to.basePosition.index)
 	if sum, _ := s.ChecksumSumAt(to.basePosition.index); err != nil || s.applied != to.basePosition || sum != to.baseSum {
@@ -155,13 +169,15 @@ func (s *Store) replayToBacklog(to backupBacklog, replay ReplayFunc) error {
 	return s.Flush()
 }
 
-// resetBacklog notes that a copy is about to have what the file has; under flushing.
+// resetBacklog starts an empty backlog, because the backup copy is about to match the file. The
+// caller must hold flushMu.
 func (s *Store) resetBacklog() backupBacklog {
 	s.backlog = newBackupBacklog(s.durable, s.checksumSum)
 	return s.backlog
 }
 
-// writeBackupChanges writes changes to a second copy, if they lead to the sum.
+// writeBackupChanges is called on a backup copy. It writes the changes, provided that they result
+// in the checksum sum want.
 func (s *Store) writeBackupChanges(c *changeSet, at raftPosition, want uint64) error {
 	if at == s.applied {
 		return nil
@@ -179,7 +195,8 @@ func (s *Store) writeBackupChanges(c *changeSet, at raftPosition, want uint64) e
 	return err
 }
 
-// rewriteBackup writes the whole copy. The old one goes first only where its room is needed.
+// rewriteBackup rewrites the backup copy in full. The old backup is removed first only if its disk
+// space is needed.
 func (s *Store) rewriteBackup(hasSpace func(int64) bool) error {
 	primary, err := s.flushAndView(func() { s.resetBacklog() })
 	if errors.Is(err, ErrDiskFull) {
@@ -204,7 +221,7 @@ func (s *Store) rewriteBackup(hasSpace func(int64) bool) error {
 		err = errors.Join(atomicfile.Rename(path+statedir.SuffixNew, path), s.openBackup())
 	}
 	if err != nil {
-		return errors.Join(errors.New(err.Error()), s.removeBackup()) // its damage is not the first's
+		return errors.Join(errors.New(err.Error()), s.removeBackup()) // unwrapped: the damage is not the primary's
 	}
 	s.backup.appliedIndex.Store(at.index)
 	return nil
@@ -215,7 +232,8 @@ func (s *Store) removeBackup() error {
 	return atomicfile.Remove(s.path + statedir.SuffixStateBackup)
 }
 
-// CheckBackup is Check for the second copy. One that is damaged counts no more, and UpdateBackup writes it anew.
+// CheckBackup runs [Store.Check] on the backup copy. A damaged backup is treated as missing, and
+// the next [Store.UpdateBackup] rewrites it.
 func (s *Store) CheckBackup(ctx context.Context) error {
 	return s.withBackup(func(c *Store) error {
 		err := c.Check(ctx)
@@ -227,9 +245,10 @@ func (s *Store) CheckBackup(ctx context.Context) error {
 	})
 }
 
-// trimBackup has the second copy give back the same room as the first, or all of its own.
+// trimBackup makes the backup copy release the same disk space as the primary file. If that fails,
+// it removes the backup.
 func (s *Store) trimBackup(ctx context.Context) {
-	_ = s.withBackup(func(c *Store) error { // UpdateBackup tells of a file that does not go
+	_ = s.withBackup(func(c *Store) error { // UpdateBackup reports a file that cannot be removed
 		if s.updateBackupIncrementally(nil) != nil || c.trimFile(ctx) != nil {
 			return s.removeBackup()
 		}
@@ -237,7 +256,7 @@ func (s *Store) trimBackup(ctx context.Context) {
 	})
 }
 
-// newStoreWithBackup calls fn with the second copy, if one is open.
+// withBackup calls fn with the backup copy, if one is open.
 func (s *Store) withBackup(fn func(*Store) error) error {
 	s.dbMu.RLock()
 	defer s.dbMu.RUnlock()

@@ -114,7 +114,8 @@ func TestTrim_ErasesDeletedDataFromBackup(t *testing.T) {
 	checkBackupMatches(t, s)
 }
 
-// BenchmarkSecondOfAMillionFiles has the second copy follow 100 new files, of three records each.
+// BenchmarkSecondOfAMillionFiles measures updating the backup copy of a large state after 100 new
+// files, with three records each.
 func BenchmarkSecondOfAMillionFiles(b *testing.B) {
 	path, value := b.TempDir()+"/state", make([]byte, 100)
 	w, err := newFileWriter(path)

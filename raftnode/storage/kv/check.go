@@ -9,10 +9,12 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// Check reads the file again from the disk, as far as the system allows, and
-// verifies what Open verified, while the Store is used. ErrDamaged says that it has
-// rotted since. What is applied and not flushed is not
-// looked at. A file that must grow waits for it, and so does Replace.
+// Check reads the whole file again, from the disk as far as the system allows, and performs the
+// same verification as [Open]. The store stays usable in the meantime. [ErrDamaged] means that the
+// file has become corrupt since it was opened. Changes that are applied but not flushed are not
+// checked.
+//
+// A write that needs to grow the file waits for Check to finish, and so does [Store.Replace].
 func (s *Store) Check(ctx context.Context) error {
 	s.dbMu.RLock()
 	defer s.dbMu.RUnlock()
@@ -49,7 +51,8 @@ func (s *Store) verifyOpenFile(ctx context.Context) error {
 	})
 }
 
-// beginReadTx begins a transaction: as long as that is open, none of its pages is used for anything else.
+// beginReadTx begins a read transaction and returns it with its meta page. None of the
+// transaction's pages is reused while it is open.
 func (s *Store) beginReadTx() (tx *bolt.Tx, m metaPage, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -62,15 +65,18 @@ func (s *Store) beginReadTx() (tx *bolt.Tx, m metaPage, err error) {
 	return tx, m, err
 }
 
-// IsFullyVerified reports whether the whole file was verified since it was opened. Until then each page that
-// is read is true in itself, but one may be of an earlier day, where a disk did not write what it confirmed.
+// IsFullyVerified reports whether the whole file has been verified since it was opened. Until then,
+// each page that is read is valid in itself. However, a page may be an outdated version if the disk
+// acknowledged a write that it did not perform.
 func (s *Store) IsFullyVerified() bool { return s.fullyVerified.Load() }
 
-// AbortLongScans has all that reads much of the file end with ErrClosed, from now on: a long scan of a View,
-// Check, Copy, and the writing of a whole second copy. It is for when the store is about to be closed.
+// AbortLongScans makes all current and future operations that read much of the file fail with
+// [ErrClosed]. These are long scans in [Store.View], [Store.Check], [Store.WriteSnapshot], and a
+// full rewrite of the backup copy. It is meant to be called shortly before the store is closed.
 func (s *Store) AbortLongScans() { s.abortingScans.Store(true) }
 
-// checkFileInPlace checks that the file that is open is the one that the next start would find.
+// checkFileInPlace checks that the open file is still the one at the store's path, which the next
+// start would open.
 func (s *Store) checkFileInPlace() error {
 	open, err := s.file.Stat()
 	if err != nil {
@@ -83,11 +89,12 @@ func (s *Store) checkFileInPlace() error {
 	return err
 }
 
-// commitInfo is the last transaction of a file, and the entry that it reached.
+// commitInfo identifies the last transaction of a file and the raft index that it applied.
 type commitInfo struct{ txID, appliedIndex uint64 }
 
-// checkNotRolledBack comes before every transaction. Without the newest meta page bbolt would silently go
-// back to the one before, and without any it would panic with its locks held.
+// checkNotRolledBack checks that the file has not lost its last transaction. It runs before every
+// transaction. If the newest meta page were corrupt, bbolt would silently fall back to the previous
+// one. If both were corrupt, bbolt would panic with its locks held.
 func (s *Store) checkNotRolledBack() error {
 	last := s.lastCommit.Load()
 	m, err := readNewestMetaPage(s.file)
@@ -108,10 +115,12 @@ func (s *Store) checkNotRolledBack() error {
 	})
 }
 
-// update is bbolt's Update, but for what that does after a panic: it would walk the damaged file where nobody can recover.
+// update runs fn in a write transaction, like bbolt's Update. It does not use Update, because after
+// a panic Update walks the damaged file in a place where a second panic cannot be recovered.
 func (s *Store) update(fn func(*bolt.Tx) error) error { return s.commitTx(fn, minLargeFileSize) }
 
-// commitTx is update; from a size on, it writes the list of free pages.
+// commitTx implements update. It also writes the free page list if the file has at least
+// freeListMinSize bytes.
 func (s *Store) commitTx(fn func(*bolt.Tx) error, freeListMinSize int64) error {
 	if err := s.checkNotRolledBack(); err != nil {
 		return err
@@ -141,11 +150,14 @@ func (s *Store) commitTx(fn func(*bolt.Tx) error, freeListMinSize int64) error {
 	})
 }
 
-// OnDamage has tell called whenever reading or writing comes upon rot; from then on nothing is
-// written to the file or its second copy. It is for before the Store is used; tell may not call it.
+// OnDamage registers a function that is called whenever a read or write detects corruption. From
+// then on, nothing is written to the file or its backup copy. OnDamage must be called before the
+// store is used, and report must not call the store.
 func (s *Store) OnDamage(report func(error)) { s.onDamage = report }
 
-// reportIfDamaged passes an error on, and tells of it if it is rot. The caller does not hold mu.
+// reportIfDamaged returns err. If err indicates corruption on disk and a callback was registered
+// with [Store.OnDamage], it also stops the store and calls the callback. The caller must not hold
+// mu.
 func (s *Store) reportIfDamaged(err error) error {
 	if s.onDamage != nil && errors.Is(err, ErrDamaged) && !errors.Is(err, errInvalidRecord) {
 		s.mu.Lock()

@@ -10,12 +10,13 @@ import (
 	"testing"
 )
 
-// A file may be checked while it is read and written, and is whole.
+// TestCheck_RunsConcurrentlyWithWrites checks that Check can run while the store is in use, and
+// that it finds the file intact.
 func TestCheck_RunsConcurrentlyWithWrites(t *testing.T) {
 	s := newTestStore(t)
 	mustApply(t, s, 1, "a=1")
 	mustFlush(t, s)
-	if err := s.Check(t.Context()); err != nil { // all in the root page
+	if err := s.Check(t.Context()); err != nil { // all data is still inline in the root page
 		t.Fatal(err)
 	}
 	var wg sync.WaitGroup
@@ -36,7 +37,8 @@ func TestCheck_RunsConcurrentlyWithWrites(t *testing.T) {
 	wg.Wait()
 }
 
-// What rots while the store is open is found; the store goes on.
+// TestCheck_DetectsCorruption checks that Check detects corruption that occurs while the store is
+// open.
 func TestCheck_DetectsCorruption(t *testing.T) {
 	b, _ := populatedStateFile(t)
 	found := 0

@@ -1,12 +1,13 @@
-// Package kv is the ordered key-value file under every state machine of a box:
-// one bbolt file per shard with the applied raft index in the same transaction,
-// a pending batch in memory above it, layers for what may yet change, and a
-// second copy beside it.
+// Package kv implements the ordered key-value store under every state machine of a box. Each shard
+// (a raft group with its data) has one bbolt file, which stores the applied raft index in the same
+// transaction as the data. Applied changes are batched in memory until they are flushed. A [Layer]
+// holds tentative changes on top of a state. A backup copy of the file is kept next to it.
 //
-// bbolt writes the file. It is read by a reader of our own, which checks each page.
+// bbolt writes the file, but this package reads it with its own reader, which validates each page.
 //
-// It keeps no history, knows no table, and syncs only when Flush, Copy or Close
-// is called: what was applied and not flushed comes again from the raft log.
+// The store keeps no history and has no notion of tables. It syncs only when it is flushed, for
+// example by [Store.Flush], [Store.WriteSnapshot] or [Store.Close]. After a crash, entries that
+// were applied but not flushed are replayed from the raft log.
 package kv
 
 import (
@@ -16,48 +17,52 @@ import (
 	"iter"
 )
 
-// Limits of a key and a value in bytes. Callers keep to them; Put panics beyond.
+// Maximum sizes of keys and values, in bytes. Callers must respect them, because Put panics if they
+// are exceeded.
 const (
 	MaxKeySize   = 4 << 10
 	MaxValueSize = 2 << 20
 )
 
-// Errors of this package.
+// Errors returned by this package.
 var (
-	// ErrDamaged says that the file contradicts itself or a checksum. What
-	// helps is the second copy, Salvage, or another house.
+	// ErrDamaged means that the file is inconsistent or fails a checksum. The state can be
+	// recovered from the backup copy, with [Salvage], or from another house.
 	ErrDamaged = errors.New("state file is damaged")
-	// ErrDiskFull says that the disk had no room. Nothing is lost; Flush may be tried again.
+	// ErrDiskFull means that the disk is full. No data is lost, and [Store.Flush] may be retried.
 	ErrDiskFull = errors.New("no room on the disk for the state file")
-	// ErrInUse says that another process holds the file.
+	// ErrInUse means that another process has locked the file.
 	ErrInUse = errors.New("state file is in use by another process")
-	// ErrClosed says that the store was closed.
+	// ErrClosed means that the store has been closed.
 	ErrClosed = errors.New("state file is closed")
 )
 
-// Reader reads a consistent state. Slices that it returns may not be changed, and
-// are valid only as long as the Reader: copy what must live longer.
+// Reader reads a consistent state. The slices that it returns must not be modified, and are valid
+// only as long as the Reader. Callers must copy data that they need for longer.
 type Reader interface {
-	// Get returns the value of key, nil when there is none. A stored empty value is not nil.
+	// Get returns the value of key, or nil if the key does not exist. A stored empty value is not
+	// nil.
 	Get(key []byte) []byte
-	// Scan goes through the keys that begin with prefix and are not below from
-	// (nil: from the first), ascending. Nothing may be written while a scan runs.
+	// Scan yields, in ascending order, the records whose keys start with prefix and are not less
+	// than from. If from is nil, the scan starts at the first such key. Nothing may be written
+	// during a scan.
 	Scan(prefix, from []byte) iter.Seq2[[]byte, []byte]
-	// ScanReverse is Scan from the other end, through the keys that are less than below (nil: from the last).
+	// ScanReverse is like Scan in descending order, and yields only keys that are less than below.
+	// If below is nil, the scan starts at the last key with the prefix.
 	ScanReverse(prefix, below []byte) iter.Seq2[[]byte, []byte]
 }
 
-// Writer changes a state. Its reads see its own writes.
+// Writer modifies a state. Its reads see its own writes.
 type Writer interface {
 	Reader
-	// Put stores a copy of value under a copy of key. The key may not be empty.
+	// Put stores a copy of value under a copy of key. The key must not be empty.
 	Put(key, value []byte)
-	// Delete removes the key if it is there.
+	// Delete removes the key if it exists.
 	Delete(key []byte)
 }
 
-// HashState returns the SHA-256 of all keys and values in order, each behind its
-// length: equal states have equal hashes on every box, whatever their files look like.
+// HashState returns the SHA-256 hash of all keys and values in order, each preceded by its length.
+// Equal states have equal hashes on every box, regardless of the layout of their files.
 func HashState(r Reader) [32]byte {
 	h := sha256.New()
 	var buf []byte

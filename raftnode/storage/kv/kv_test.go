@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// scanPairs returns what a scan yields, as "key=value".
+// scanPairs returns the records that a scan yields, each as "key=value".
 func scanPairs(r Reader, prefix, from string) []string {
 	var out []string
 	var f []byte
@@ -131,7 +131,8 @@ func TestHashState_DependsOnlyOnContents(t *testing.T) {
 	}
 }
 
-// TestStore_MatchesMapModel does random things to a stack of layers above a file and to a map.
+// TestStore_MatchesMapModel applies the same random changes to a map and to layers on top of a
+// store, and compares the results.
 func TestStore_MatchesMapModel(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
 	s := newTestStore(t)

@@ -8,11 +8,12 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// changeSet are the pending writes of a layer: key to value, nil for a deleted key.
+// changeSet holds the pending writes of a layer. It maps each key to its value, or to nil if the
+// key is deleted.
 type changeSet = btree.Map[string, []byte]
 
-// Layer is a Writer whose writes stay in memory above a Reader, which is never
-// changed. It is as safe for concurrent use as a map: one writer or many readers.
+// Layer is a [Writer] that keeps its writes in memory on top of a base [Reader], which it never
+// modifies. Like a map, it allows either one writer or many concurrent readers.
 type Layer struct {
 	base    Reader
 	changes *changeSet
@@ -23,14 +24,14 @@ var (
 	_ Reader = EmptyReader{}
 )
 
-// NewLayer returns a Layer without changes above base.
+// NewLayer returns a layer without changes on top of base.
 func NewLayer(base Reader) *Layer { return &Layer{base, new(changeSet)} }
 
-// WithBase returns a layer with a copy of l's changes above another base. The copy is
-// made as either side is written to, so it costs nothing by itself.
+// WithBase returns a layer with a copy of l's changes on top of another base. The changes are
+// copied on write, so the call itself is cheap.
 func (l *Layer) WithBase(base Reader) *Layer { return &Layer{base, l.changes.Copy()} }
 
-// Len returns how many keys the layer changes.
+// Len returns the number of keys that the layer changes.
 func (l *Layer) Len() int { return l.changes.Len() }
 
 // Get implements Reader.
@@ -52,7 +53,7 @@ func (l *Layer) Put(key, value []byte) {
 // Delete implements Writer.
 func (l *Layer) Delete(key []byte) { l.changes.Set(string(key), nil) }
 
-// Scan implements Reader: it merges the changes into the scan of the base.
+// Scan implements [Reader]. It merges the layer's changes into the scan of the base.
 func (l *Layer) Scan(prefix, from []byte) iter.Seq2[[]byte, []byte] {
 	if l.changes.Len() == 0 {
 		return l.base.Scan(prefix, from)
@@ -64,7 +65,7 @@ func (l *Layer) Scan(prefix, from []byte) iter.Seq2[[]byte, []byte] {
 				return
 			}
 			if c.isAt(string(k)) {
-				continue // the change stands in its place, and comes with the next key
+				continue // the change replaces this record and is yielded with the next key
 			}
 			if !yield(k, v) {
 				return
@@ -74,7 +75,7 @@ func (l *Layer) Scan(prefix, from []byte) iter.Seq2[[]byte, []byte] {
 	}
 }
 
-// changeCursor walks the changes under one prefix.
+// changeCursor iterates over the changes whose keys have a given prefix.
 type changeCursor struct {
 	iter   btree.MapIter[string, []byte]
 	prefix []byte
@@ -93,7 +94,8 @@ func (l *Layer) newChangeCursor(prefix, from []byte) *changeCursor {
 
 func (c *changeCursor) isAt(key string) bool { return c.valid && c.iter.Key() == key }
 
-// yieldBefore yields the changes below key; false when the scan was ended.
+// yieldBefore yields the changes whose keys are less than key. It returns false if the consumer
+// ended the scan.
 func (c *changeCursor) yieldBefore(key string, yield func(k, v []byte) bool) bool {
 	for c.valid && c.iter.Key() < key {
 		if !c.yieldCurrent(yield) {
@@ -103,12 +105,14 @@ func (c *changeCursor) yieldBefore(key string, yield func(k, v []byte) bool) boo
 	return true
 }
 
-// yieldRemaining yields the remaining changes under the prefix.
+// yieldRemaining yields the remaining changes that have the prefix.
 func (c *changeCursor) yieldRemaining(yield func(k, v []byte) bool) {
 	for c.valid && hasPrefix(c.iter.Key(), c.prefix) && c.yieldCurrent(yield) {
 	}
 }
 
+// yieldCurrent advances past the current change, and yields it unless it is a deletion. It returns
+// false if the consumer ended the scan.
 func (c *changeCursor) yieldCurrent(yield func(k, v []byte) bool) bool {
 	k, v := c.iter.Key(), c.iter.Value()
 	c.valid = c.iter.Next()
@@ -119,7 +123,7 @@ func hasPrefix(s string, prefix []byte) bool {
 	return len(s) >= len(prefix) && s[:len(prefix)] == string(prefix)
 }
 
-// EmptyReader is the Reader of a state without keys.
+// EmptyReader is a [Reader] for a state without keys.
 type EmptyReader struct{}
 
 // Get implements Reader.

@@ -13,20 +13,24 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// To find its free pages bbolt reads a whole file, unless each transaction writes a list of them. In a large file they
-// do. Neither that list nor the root page has a checksum, and no reader could tell that they are wrong: so each such
-// transaction leaves a stamp, a checksum of both, behind what bbolt has in its meta page. Earlier releases read the list,
-// and write neither.
+// To find the free pages, bbolt reads the whole file, unless each transaction writes a free page
+// list. Transactions on a large file therefore write that list.
+//
+// Neither the list nor the root page has a checksum, and a reader could not detect that they are
+// wrong. Each such transaction therefore also stores a checksum of both, the root checksum, after
+// bbolt's own data in the meta page. Earlier releases read the list, but write neither the list nor
+// the root checksum.
 
 const (
-	minLargeFileSize   = 8 << 20 // bytes from which on a file has the list, and is not read whole by Resume
+	minLargeFileSize   = 8 << 20 // from this size in bytes, a file has a free list and opens lazily
 	freeListPageFlag   = 0x10
 	noFreeListPage     = 1<<64 - 1
 	rootChecksumOffset = pageHeaderSize + metaDataSize
 )
 
-// OpenLazy is Open for a start. Of a large file it reads a few pages: the others are checked when they are
-// read, or by Check. After ErrDamaged, whenever it comes, the file is to be opened with Open.
+// OpenLazy is the variant of [Open] for startup. It reads only a few pages of a large file. The
+// other pages are verified when they are read, or by [Store.Check]. If any operation then returns
+// [ErrDamaged], the file must be reopened with [Open].
 func OpenLazy(path string) (*Store, error) {
 	s := &Store{path: path, pending: new(changeSet)}
 	if err := s.open(true); err != nil {
@@ -41,7 +45,8 @@ func OpenLazy(path string) (*Store, error) {
 	return s, nil
 }
 
-// writeFreeList has a large file list its free pages, if there is room.
+// writeFreeList commits an empty transaction so that a large file gets a free page list. A full
+// disk is not an error.
 func (s *Store) writeFreeList() error {
 	if err := s.update(func(*bolt.Tx) error { return nil }); !isDiskFull(err) {
 		return err
@@ -49,14 +54,17 @@ func (s *Store) writeFreeList() error {
 	return nil
 }
 
-// quickVerify returns the sum of the records of a large file whose top is in order; else false.
+// quickVerify verifies only the meta page, the root page and the free page list of a large file,
+// and returns the stored sum of the record checksums. It returns false if the file is small or
+// fails these checks.
 func quickVerify(file *os.File) (sum uint64, ok bool) {
 	m, err := readNewestMetaPage(file)
 	info, err2 := file.Stat()
 	if err != nil || err2 != nil || m.freeListID == noFreeListPage || m.pageCount < minLargeFileSize/pageSize || m.pageCount > uint64(info.Size())/pageSize {
 		return 0, false
 	}
-	// There is no stamp if the power went right behind the transaction. Then nothing had time to rot.
+	// The root checksum is missing if the power failed directly after the transaction. In that case
+	// the pages have had no time to become corrupt.
 	if checksum, err := computeRootChecksum(file, m); err != nil || m.rootChecksum != 0 && m.rootChecksum != checksum {
 		return 0, false
 	}
@@ -67,7 +75,8 @@ func quickVerify(file *os.File) (sum uint64, ok bool) {
 	return v.metadata.storedSum()
 }
 
-// computeRootChecksum returns the stamp that a meta page should have, which is not zero.
+// computeRootChecksum computes the root checksum that a meta page should have. The result is never
+// zero.
 func computeRootChecksum(file io.ReaderAt, m metaPage) (uint64, error) {
 	sum := crc32.New(crc32cTable)
 	for _, id := range []uint64{m.rootID, m.freeListID} {
@@ -80,8 +89,9 @@ func computeRootChecksum(file io.ReaderAt, m metaPage) (uint64, error) {
 	return 1<<32 | uint64(sum.Sum32()), nil
 }
 
-// writeRootChecksum stamps the last transaction, if that has a list. The file is good without, so an error is none. It is
-// synced so that the meta page is not written again after anybody relies on it.
+// writeRootChecksum writes the root checksum of the last transaction, if that transaction has a
+// free page list. Errors are ignored, because the file is valid without the checksum. The write is
+// synced so that the meta page is not written to disk again after something has come to rely on it.
 func writeRootChecksum(file *os.File) {
 	m, err := readNewestMetaPage(file)
 	if err != nil || m.freeListID == noFreeListPage {
@@ -93,10 +103,11 @@ func writeRootChecksum(file *os.File) {
 	}
 }
 
-// freeList is the numbers of the pages that a transaction does not use, ascending, in 8 bytes each.
+// freeList holds the IDs of the pages that a transaction does not use, in ascending order, with 8
+// bytes per ID.
 type freeList []byte
 
-// parseFreeList reads the list in a page with its overflow pages.
+// parseFreeList parses the free page list in a page and its overflow pages.
 func parseFreeList(b []byte) (freeList, bool) {
 	le := binary.LittleEndian
 	count, ids := uint64(le.Uint16(b[10:])), b[pageHeaderSize:]

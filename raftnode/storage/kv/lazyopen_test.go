@@ -17,8 +17,9 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// newLargeStore returns an open store of three levels, with free pages that hold records of earlier days, and what its
-// keys with the prefix k hold. Others make it large.
+// newLargeStore returns an open store whose tree has three levels and whose free pages contain
+// outdated records. It also returns the records with the key prefix "k". Other records make the
+// file large.
 func newLargeStore(t testing.TB) (*Store, []string) {
 	s := newTestStore(t)
 	for i := range 4 {
@@ -48,7 +49,8 @@ func mustOpenLazy(t testing.TB, path string) *Store {
 	return s
 }
 
-// processBytesRead is what the process has asked of files, but for mapped ones.
+// processBytesRead returns how many bytes the process has read from files, not counting
+// memory-mapped access.
 func processBytesRead(t *testing.T) int {
 	b, err := os.ReadFile("/proc/self/io")
 	if err != nil {
@@ -59,7 +61,8 @@ func processBytesRead(t *testing.T) int {
 	return n
 }
 
-// copyStoreFiles returns a copy of the files of a store as they are now.
+// copyStoreFiles copies the store's files in their current state, as a crash would leave them, and
+// returns the path of the copy.
 func copyStoreFiles(t *testing.T, s *Store) string {
 	path := t.TempDir() + "/state.db"
 	for _, suffix := range []string{"", ".second"} {
@@ -77,7 +80,8 @@ func overwriteBytes(t *testing.T, path string, at uint64, b ...byte) {
 	must(t, errors.Join(err, f.Close()))
 }
 
-// Rule: a start reads a few pages of a large file and its second copy, also after a power cut, and writes neither anew.
+// TestOpenLazy_ReadsFewPages checks that startup reads only a few pages of a large file and its
+// backup copy, and rewrites neither, even after a power cut.
 func TestOpenLazy_ReadsFewPages(t *testing.T) {
 	s, _ := newLargeStore(t)
 	must(t, s.UpdateBackup(alwaysHasSpace, nil))
@@ -98,7 +102,8 @@ func TestOpenLazy_ReadsFewPages(t *testing.T) {
 	}
 }
 
-// Rule: entries that lead to another state do not reach the second copy.
+// TestBackup_RejectsWrongReplay checks that replayed entries are not written to the backup copy if
+// they lead to a different state.
 func TestBackup_RejectsWrongReplay(t *testing.T) {
 	s := newStoreWithBackup(t)
 	index, _ := s.Applied()
@@ -113,11 +118,12 @@ func TestBackup_RejectsWrongReplay(t *testing.T) {
 	}
 }
 
-// Rule: a file that an earlier release has written is read whole, once.
+// TestOpenLazy_FullyVerifiesOldFormatOnce checks that a file written by an earlier release is
+// verified in full, but only the first time.
 func TestOpenLazy_FullyVerifiesOldFormatOnce(t *testing.T) {
 	s, _ := newLargeStore(t)
 	must(t, s.Close())
-	db, err := bolt.Open(s.path, 0o600, boltOptions()) // as those do
+	db, err := bolt.Open(s.path, 0o600, boltOptions()) // as earlier releases do
 	must(t, err)
 	must(t, errors.Join(db.Update(func(*bolt.Tx) error { return nil }), db.Close()))
 	for _, wantFullVerify := range []bool{true, false} {
@@ -129,7 +135,8 @@ func TestOpenLazy_FullyVerifiesOldFormatOnce(t *testing.T) {
 	}
 }
 
-// Rule: what no reader could find wrong is found at the start: a root of an earlier day, a page in use that is called free.
+// TestOpenLazy_DetectsCorruptRootAndFreeList checks that OpenLazy detects the corruption that no
+// later read could detect: a wrong root page, and a page in use that is listed as free.
 func TestOpenLazy_DetectsCorruptRootAndFreeList(t *testing.T) {
 	s, _ := newLargeStore(t)
 	m, _ := readNewestMetaPage(s.file)
@@ -139,7 +146,7 @@ func TestOpenLazy_DetectsCorruptRootAndFreeList(t *testing.T) {
 	below, free := f.childPage(f.root, 0).id(), slices.Clone(f.freePages)
 	must(t, tx.Rollback())
 	i := 0
-	for free.contains(free.pageIDAt(i) + 1) { // the end of the first run
+	for free.contains(free.pageIDAt(i) + 1) { // find the end of the first run of free pages
 		i++
 	}
 	for name, corruption := range map[string][2]uint64{
@@ -154,7 +161,8 @@ func TestOpenLazy_DetectsCorruptRootAndFreeList(t *testing.T) {
 	}
 }
 
-// readsCorrectly reports whether every way to read gives what is wanted; else all that do not must say ErrDamaged.
+// readsCorrectly reports whether Scan, ScanReverse and Get all return the records in want. It fails
+// the test if one of them returns neither those records nor [ErrDamaged].
 func readsCorrectly(t *testing.T, s *Store, want []string, what string) bool {
 	all := true
 	for name, read := range map[string]func(Reader) []string{
@@ -170,7 +178,7 @@ func readsCorrectly(t *testing.T, s *Store, want []string, what string) bool {
 			for _, pair := range want {
 				k, _, _ := strings.Cut(pair, "=")
 				if got = append(got, k+"="+string(r.Get([]byte(k)))); got[len(got)-1] != pair {
-					break // before a later one finds the damage
+					break // stop before a later Get detects the damage
 				}
 			}
 			return got
@@ -185,7 +193,8 @@ func readsCorrectly(t *testing.T, s *Store, want []string, what string) bool {
 	return all
 }
 
-// Rule: a wrong byte in a page is never read as the truth, and hides nothing; what a reader finds, Open finds, too.
+// TestFileReader_VerifiesPagesOnRead checks that a wrong byte in a page never produces wrong data
+// or hides a record. It also checks that Open detects all corruption that a reader detects.
 func TestFileReader_VerifiesPagesOnRead(t *testing.T) {
 	s, want := newLargeStore(t)
 	tx, m, err := s.beginReadTx()
@@ -219,11 +228,11 @@ func TestFileReader_VerifiesPagesOnRead(t *testing.T) {
 		try(at.treePage, 10, byte(at.elementCount-1))
 		try(at.treePage, int(from)+2, '0')
 		try(at.treePage, int(from)+2, '9')
-		if level == w.reader.leafLevel { // the place of the next record
+		if level == w.reader.leafLevel { // point the element at the next record
 			try(at.treePage, head+4, binary.LittleEndian.AppendUint32(nil, uint32(int(to)-head))...)
 			continue
 		}
-		for id := range m.pageCount { // all other pages, also those of earlier days
+		for id := range m.pageCount { // point the element at every other page, including outdated ones
 			if p, ok := parsePage(w.reader.mmapData[id*pageSize:]); ok && p.id() == id && p.keyAt(0)[0] == 'k' {
 				try(at.treePage, head+8, binary.LittleEndian.AppendUint64(nil, id)...)
 			}
@@ -231,7 +240,8 @@ func TestFileReader_VerifiesPagesOnRead(t *testing.T) {
 	}
 }
 
-// FuzzReader reads pages with any bytes in them. It may find damage, which verify then finds, too; it never panics.
+// FuzzReader reads pages with arbitrary contents. The reader must never panic. If it reports
+// corruption, verifyFile must report it too.
 func FuzzReader(f *testing.F) {
 	s, _ := newLargeStore(f)
 	tx, _, err := s.beginReadTx()
@@ -264,7 +274,8 @@ func FuzzReader(f *testing.F) {
 	})
 }
 
-// Rule: a flush does not make a rotten page look right, nor one that is merged with another.
+// TestFlush_DoesNotRewriteCorruptPage checks that a flush does not make a corrupt page look valid,
+// even if the page is only merged with another one.
 func TestFlush_DoesNotRewriteCorruptPage(t *testing.T) {
 	s, want := newLargeStore(t)
 	tx, _, err := s.beginReadTx()
@@ -292,7 +303,8 @@ func TestFlush_DoesNotRewriteCorruptPage(t *testing.T) {
 	}
 }
 
-// Rule: no tree that bbolt makes is taken for damage, and each is read as bbolt reads it.
+// TestFileReader_ReadsEveryValidTree checks that no tree that bbolt produces is reported as
+// damaged, and that the reader returns the right records from each.
 func TestFileReader_ReadsEveryValidTree(t *testing.T) {
 	s, rnd, model := newTestStore(t), rand.New(rand.NewPCG(7, 8)), map[string]string{}
 	s.db.NoSync = true
@@ -328,7 +340,8 @@ func TestFileReader_ReadsEveryValidTree(t *testing.T) {
 
 var treeRoundsFlag = flag.Int("turns", 60, "the flushes of TestFileReader_ReadsEveryValidTree")
 
-// Rule: nothing that reads much keeps a store from closing, and a second copy that was not finished replaces none.
+// TestAbortLongScans_EndsAllLongReads checks that no long read keeps a store from closing, and that
+// an unfinished backup copy does not replace the existing one.
 func TestAbortLongScans_EndsAllLongReads(t *testing.T) {
 	s := newStoreWithBackup(t)
 	index, _ := s.Applied()

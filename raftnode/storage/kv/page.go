@@ -6,14 +6,15 @@ import (
 	"fmt"
 )
 
-// treePage is a branch or a leaf, with its overflow pages, whose head is in order.
+// treePage is a bbolt branch or leaf page with a valid header, including its overflow pages.
 type treePage struct {
 	data         []byte
 	elementCount int
 	isLeaf       bool
 }
 
-// parsePage reads the head of a page, which begins at b and ends with it.
+// parsePage parses and validates the header of a page. b must contain exactly the page and its
+// overflow pages.
 func parsePage(b []byte) (p treePage, ok bool) {
 	if len(b) < pageHeaderSize {
 		return p, false
@@ -23,10 +24,12 @@ func parsePage(b []byte) (p treePage, ok bool) {
 	return p, pageHeaderSize+p.elementCount*elementHeaderSize <= len(b) && (p.isLeaf || flags == branchPageFlag && p.elementCount > 0) && p.elementCount == countFromFirstKeyOffset(b, p.isLeaf)
 }
 
-// id is zero for a table that is so small that it lies in the root page.
+// id returns the page ID. The ID is zero for an inline bucket, which is so small that it is stored
+// inside the root page.
 func (p treePage) id() uint64 { return binary.LittleEndian.Uint64(p.data) }
 
-// elementOffsets returns where entry i says that its key begins, its value begins, and that ends.
+// elementOffsets returns the offsets that the header of element i gives for the start of its key,
+// the start of its value, and the end of its value.
 func (p treePage) elementOffsets(i int) (from, mid, to uint64) {
 	le := binary.LittleEndian
 	at := pageHeaderSize + i*elementHeaderSize
@@ -41,7 +44,8 @@ func (p treePage) elementOffsets(i int) (from, mid, to uint64) {
 	return from, mid, mid + uint64(le.Uint32(h[12:]))
 }
 
-// keyAt returns what entry i says is its key, unchecked.
+// keyAt returns the key of element i, without validating the element. It returns nil if the key
+// extends past the page.
 func (p treePage) keyAt(i int) []byte {
 	if from, mid, _ := p.elementOffsets(i); mid <= uint64(len(p.data)) {
 		return p.data[from:mid]
@@ -49,7 +53,8 @@ func (p treePage) keyAt(i int) []byte {
 	return nil
 }
 
-// elementAt returns entry i, if it begins where the one before it ends: else it might pass for another.
+// elementAt returns element i, provided that it starts where the previous element ends. Without
+// this check, a corrupt offset could make it pass for another element.
 func (p treePage) elementAt(i int) (e pageElement, ok bool) {
 	if i > 0 {
 		_, _, end := p.elementOffsets(i - 1)
@@ -60,12 +65,14 @@ func (p treePage) elementAt(i int) (e pageElement, ok bool) {
 	return parseElement(p.data, i, p.isLeaf)
 }
 
-// hasFirstKey reports whether the page has the first key that the branch above it says.
+// hasFirstKey reports whether the page's first key is key, which is the key that its parent branch
+// stores for it.
 func (p treePage) hasFirstKey(key []byte) bool {
 	return p.elementCount > 0 && bytes.Equal(p.keyAt(0), key)
 }
 
-// checkLayout checks all but the values: the entries follow each other, ascend, and need just these pages.
+// checkLayout validates everything in the page except the values. The elements must be contiguous,
+// their keys must ascend, and they must need exactly the pages that they occupy.
 func (p treePage) checkLayout() error {
 	var last []byte
 	for i := range p.elementCount {
@@ -85,7 +92,8 @@ func (p treePage) checkLayout() error {
 	return nil
 }
 
-// countFromFirstKeyOffset returns how many heads of entries have room in front of the first key, which follows the last of them.
+// countFromFirstKeyOffset derives the number of elements from the offset of the first key, which
+// directly follows the last element header.
 func countFromFirstKeyOffset(b []byte, leaf bool) int {
 	if len(b) < pageHeaderSize+elementHeaderSize {
 		return 0
@@ -96,14 +104,15 @@ func countFromFirstKeyOffset(b []byte, leaf bool) int {
 	return int(binary.LittleEndian.Uint32(b[pageHeaderSize:]) / elementHeaderSize)
 }
 
-// pageElement is one entry of a page: of a branch with a page, of a leaf with a value.
+// pageElement is one entry of a page. A branch element refers to a child page, and a leaf element
+// has a value.
 type pageElement struct {
 	key, value []byte
 	isBucket   bool
 	childID    uint64
 }
 
-// parseElement reads the head of entry i and cuts out its key and value.
+// parseElement parses the header of element i and returns the element with its key and value.
 func parseElement(b []byte, i int, leaf bool) (e pageElement, ok bool) {
 	h := b[pageHeaderSize+i*elementHeaderSize:]
 	if leaf {

@@ -11,31 +11,35 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// maxLeavesAfterAbort is how many leaves a scan may read after AbortLongScans.
+// maxLeavesAfterAbort is how many leaves a scan may read after [Store.AbortLongScans].
 const maxLeavesAfterAbort = 32
 
-// fileReader reads the records of a transaction from the mapped file, and checks each page that it comes to.
-// bbolt's own cursor would believe a wrong number: pass records over, show those of an earlier day, or go round
-// until its stack is full. It panics with damage, which recoverReadPanics turns into an error: apply functions need
-// not check every read.
+// fileReader reads the records of a transaction from the memory-mapped file, and validates each
+// page that it visits. bbolt's own cursor would trust a corrupt number. It could then skip records,
+// return outdated ones, or recurse until its stack overflows.
 //
-// Invariant: what it takes for damage, verify does, too. Else such a file would be opened again for ever.
+// A fileReader reports corruption by panicking, and recoverReadPanics turns the panic into an
+// error. Apply functions therefore need not check every read.
+//
+// Invariant: whatever a fileReader reports as corruption, verifyFile reports too. Otherwise such a
+// file would be reopened endlessly.
 type fileReader struct {
 	mmapData  []byte
 	freePages freeList
 	root      treePage
-	leafLevel int          // their level; the root's is 0
-	aborting  *atomic.Bool // see AbortLongScans; nil: a scan goes to its end
+	leafLevel int          // level of the leaves; the root is at level 0
+	aborting  *atomic.Bool // see AbortLongScans; if nil, scans always complete
 }
 
-// readTxMeta returns what a transaction began with, and the pages in use then. Until it has returned, at most one
-// other may be committed: the second overwrites that meta page.
+// readTxMeta returns the meta page with which a transaction began, and the mapped pages that were
+// in use at that time. At most one other transaction may commit before the function returns,
+// because a second commit overwrites that meta page.
 func readTxMeta(tx *bolt.Tx) (m metaPage, mapped []byte) {
 	id := uint64(tx.ID())
 	if tx.Writable() {
 		id--
 	}
-	mapped = unsafe.Slice((*byte)(unsafe.Add(nil, tx.DB().Info().Data)), tx.Size()) // stays where it is while tx is open
+	mapped = unsafe.Slice((*byte)(unsafe.Add(nil, tx.DB().Info().Data)), tx.Size()) // the mapping does not move while tx is open
 	m, ok := parseMetaPage(mapped[id%2*pageSize:])
 	if !ok || m.txID != id {
 		panicCorrupt("meta page of transaction %d", id)
@@ -43,7 +47,8 @@ func readTxMeta(tx *bolt.Tx) (m metaPage, mapped []byte) {
 	return m, mapped
 }
 
-// newFileReader returns the reader of a transaction, under the condition of readTxMeta. It does not see what that writes.
+// newFileReader returns a reader for a transaction. The restriction of readTxMeta applies. The
+// reader does not see the transaction's own writes.
 func newFileReader(tx *bolt.Tx) *fileReader {
 	m, mapped := readTxMeta(tx)
 	f := &fileReader{mmapData: mapped}
@@ -62,7 +67,7 @@ func newFileReader(tx *bolt.Tx) *fileReader {
 	return f
 }
 
-// dataBucketRoot returns the top page of the records.
+// dataBucketRoot returns the root page of the data bucket, given the root page of the file.
 func (f *fileReader) dataBucketRoot(root treePage) treePage {
 	if !root.isLeaf || !root.hasFirstKey(dataBucket) {
 		panicCorrupt("root page")
@@ -81,10 +86,10 @@ func (f *fileReader) dataBucketRoot(root treePage) treePage {
 	return p
 }
 
-// pageBytes returns a page with its overflow pages.
+// pageBytes returns the bytes of a page, including its overflow pages.
 func (f *fileReader) pageBytes(id uint64) []byte {
 	end := uint64(len(f.mmapData)) / pageSize
-	if id < 2 || id >= end || f.freePages.contains(id) { // a free page may be the same one of an earlier day
+	if id < 2 || id >= end || f.freePages.contains(id) { // a free page may be an outdated version of the expected one
 		panicCorrupt("page %d is not in use", id)
 	}
 	b := f.mmapData[id*pageSize:]
@@ -103,7 +108,7 @@ func (f *fileReader) loadPage(id uint64) treePage {
 	return p
 }
 
-// childPage returns the page to which an entry of a branch leads.
+// childPage returns the page that element i of a branch refers to.
 func (f *fileReader) childPage(branch treePage, i int) treePage {
 	e, ok := branch.elementAt(i)
 	if ok {
@@ -115,7 +120,7 @@ func (f *fileReader) childPage(branch treePage, i int) treePage {
 	return treePage{}
 }
 
-// verifiedRecord returns an entry of a leaf.
+// verifiedRecord returns the key and value of element i of a leaf, after verifying its checksum.
 func verifiedRecord(leaf treePage, i int) (key, value []byte) {
 	e, ok := leaf.elementAt(i)
 	if ok {
@@ -158,28 +163,30 @@ func (f *fileReader) ScanReverse(prefix, below []byte) iter.Seq2[[]byte, []byte]
 	}
 }
 
-// treeCursor leads from the root to an entry of a leaf.
+// treeCursor is a cursor into the B+tree. It holds the path from the root to an element of a leaf.
 type treeCursor struct {
 	reader        *fileReader
-	path          [maxTreeDepth + 1]pathStep // by level
-	leavesCrossed int                        // leaves, by step
+	path          [maxTreeDepth + 1]pathStep // indexed by level
+	leavesCrossed int                        // number of times that step moved to another leaf
 }
 
+// pathStep is a page on a treeCursor's path, with the index of the selected element.
 type pathStep struct {
 	treePage
 	index int
 }
 
-// childAt returns the page to which the way leads from a level.
+// childAt returns the child page that the path selects at the given level.
 func (w *treeCursor) childAt(level int) treePage {
 	p := w.reader.childPage(w.path[level].treePage, w.path[level].index)
-	if p.isLeaf != (level+1 == w.reader.leafLevel) { // the first page below a branch begins as that does
+	if p.isLeaf != (level+1 == w.reader.leafLevel) { // a branch and its first child have the same first key
 		panicCorrupt("level of page %d", p.id())
 	}
 	return p
 }
 
-// seek goes to where a key is or would be, or behind all. That may be behind the last entry of a leaf.
+// seek moves the cursor to where key is or would be inserted, or past all keys if toEnd is true.
+// The resulting position may be past the last element of a leaf.
 func (w *treeCursor) seek(key []byte, toEnd bool) {
 	p := w.reader.root
 	for level := range w.reader.leafLevel {
@@ -190,8 +197,9 @@ func (w *treeCursor) seek(key []byte, toEnd bool) {
 	w.path[w.reader.leafLevel] = pathStep{p, sort.Search(p.elementCount, func(i int) bool { return !toEnd && bytes.Compare(p.keyAt(i), key) >= 0 })}
 }
 
-// verifySeekPosition follows down: it goes on to an entry, if there is one, and checks that and the one before. A key
-// that has rotted hides itself, and others from the search, which then ends beside it.
+// verifySeekPosition is called after seek. It moves the cursor on to an element, and returns false
+// if there is none. It verifies that element and the previous one. A corrupt key hides itself and
+// other keys from the binary search, and the search then ends next to the corrupt key.
 func (w *treeCursor) verifySeekPosition() bool {
 	at := &w.path[w.reader.leafLevel]
 	if at.index > 0 {
@@ -215,7 +223,8 @@ func (w *treeCursor) get(key []byte) []byte {
 	return nil
 }
 
-// step goes to the next entry of a level (by +1), or to the one before (-1); false, and nowhere, if there is none.
+// step moves to the next element at the given level if by is +1, or to the previous one if by is
+// -1. If there is no such element, it returns false and does not move.
 func (w *treeCursor) step(level, by int) bool {
 	top := level
 	for i := w.path[top].index + by; i < 0 || i >= w.path[top].elementCount; i = w.path[top].index + by {
@@ -234,7 +243,8 @@ func (w *treeCursor) step(level, by int) bool {
 	return true
 }
 
-// scan yields records from here on, as long as they have the prefix. Also the one that ends it must be true.
+// scan yields records from the current position onward, as long as their keys have the prefix. The
+// record that ends the scan is verified too.
 func (w *treeCursor) scan(prefix []byte, by int, yield func(k, v []byte) bool) {
 	at := &w.path[w.reader.leafLevel]
 	for more := true; more; more = w.step(w.reader.leafLevel, by) {
@@ -247,9 +257,10 @@ func (w *treeCursor) scan(prefix []byte, by int, yield func(k, v []byte) bool) {
 	}
 }
 
-// verifyBeforeWrite returns the value of a key, and checks all pages that bbolt may write anew for it, but for those
-// that were seen: it would make rot look right, or give pages away that are in use. Where a key goes, pages
-// may be merged with those beside them.
+// verifyBeforeWrite returns the current value of key, and verifies all pages that bbolt may rewrite
+// when the key is written. It skips the pages in seen. Rewriting a corrupt page could make the
+// corruption look valid, or free pages that are still in use. A deletion may merge pages with their
+// siblings, so the siblings are verified too if deleting is true.
 func (f *fileReader) verifyBeforeWrite(key []byte, deleting bool, seen map[uint64]bool) []byte {
 	check := func(p treePage) {
 		if seen[p.id()] {

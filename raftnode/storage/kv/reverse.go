@@ -5,7 +5,8 @@ import (
 	"iter"
 )
 
-// reverseScanBound returns the key below which a scan backwards begins; nil when there is none above.
+// reverseScanBound returns the exclusive upper bound of a reverse scan over the keys that start
+// with prefix and are less than below. It returns nil if there is no bound.
 func reverseScanBound(prefix, below []byte) []byte {
 	var end []byte
 	for i := len(prefix) - 1; i >= 0 && end == nil; i-- {
@@ -19,12 +20,12 @@ func reverseScanBound(prefix, below []byte) []byte {
 	return end
 }
 
-// ScanReverse implements Reader.
+// ScanReverse implements [Reader].
 func (EmptyReader) ScanReverse(_, _ []byte) iter.Seq2[[]byte, []byte] {
 	return EmptyReader{}.Scan(nil, nil)
 }
 
-// ScanReverse implements Reader: it merges the changes into the scan of the base.
+// ScanReverse implements [Reader]. It merges the layer's changes into the reverse scan of the base.
 func (l *Layer) ScanReverse(prefix, below []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(k, v []byte) bool) {
 		it, ok := l.changes.Iter(), false
@@ -33,7 +34,7 @@ func (l *Layer) ScanReverse(prefix, below []byte) iter.Seq2[[]byte, []byte] {
 		} else {
 			ok = it.Last()
 		}
-		yieldDownTo := func(key []byte) bool { // yields the changes that are not below key
+		yieldDownTo := func(key []byte) bool { // yields the remaining changes that are >= key
 			for ; ok && it.Key() >= string(key); ok = it.Prev() {
 				if v := it.Value(); v != nil && !yield([]byte(it.Key()), v) {
 					return false

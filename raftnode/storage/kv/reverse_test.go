@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// Whatever stands in the file and waits above it, Back gives what Scan gives, from the other end.
+// TestScanReverse_MirrorsScan checks that ScanReverse yields the same records as Scan in the
+// opposite order, for any mix of flushed and pending changes.
 func TestScanReverse_MirrorsScan(t *testing.T) {
 	s, err := Open(filepath.Join(t.TempDir(), "state.db"))
 	if err != nil {

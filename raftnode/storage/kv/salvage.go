@@ -9,17 +9,21 @@ import (
 	"slices"
 )
 
-// SalvageResult describes a file that Salvage wrote.
+// SalvageResult describes a file that [Salvage] wrote.
 type SalvageResult struct {
-	Index, Term uint64 // of the last entry applied; zero when nothing tells
-	// Exact says that it is the very state of that entry. Else records may be missing, or of an earlier day.
+	Index, Term uint64 // of the last applied entry; zero if unknown
+	// Exact is true if the file contains exactly the state as of that entry. Otherwise records may
+	// be missing or outdated.
 	Exact bool
 }
 
-// Salvage writes a whole file from what can be read of others: copies of one state, of any age, damaged
-// or missing. The newest counts, a single wrong byte in a record is put right, and what it lacks is taken from
-// the older ones, at last from pages to which nothing leads. Where that is not exact, an earlier state that is goes first, if it is
-// enough for the caller.
+// Salvage writes a valid state file to the path to, using whatever is readable in the files from.
+// These files are copies of the same state. They may be of any age, damaged or missing.
+//
+// The newest copy takes precedence, and a single wrong byte in a record is corrected. Missing
+// records are taken from older copies, and as a last resort from unreferenced pages. If the result
+// is not exact, Salvage prefers an earlier state that is exact, provided that acceptable returns
+// true for it.
 func Salvage(to string, acceptable func(index, term uint64) bool, from ...string) (SalvageResult, error) {
 	var files []damagedFile
 	var trees []salvageTree
@@ -42,7 +46,8 @@ func Salvage(to string, acceptable func(index, term uint64) bool, from ...string
 	return writeSalvagedFile(to, trees, files)
 }
 
-// writeSalvagedFile writes the state of the first tree.
+// writeSalvagedFile writes the state of the first tree to a new file. It fills gaps from the other
+// trees and from files.
 func writeSalvagedFile(to string, trees []salvageTree, files []damagedFile) (SalvageResult, error) {
 	w, err := newFileWriter(to)
 	if err != nil {
@@ -58,14 +63,15 @@ func writeSalvagedFile(to string, trees []salvageTree, files []damagedFile) (Sal
 	return got, nil
 }
 
-// PeekApplied returns the last entry that a file says it has applied, without a look at its records; zeros when it does not say.
+// PeekApplied returns the index and term of the last applied entry that a file records, without
+// reading or verifying its data. It returns zeros if the position is unreadable.
 func PeekApplied(path string) (index, term uint64) {
 	file, err := os.Open(path)
 	if err != nil {
 		return 0, 0
 	}
 	defer file.Close()
-	m, _ := readNewestMetaPage(file) // without one there is no tree
+	m, _ := readNewestMetaPage(file) // without a meta page, no tree is found
 	t, _ := newDamagedFile(file).readTreeAt(m.rootID)
 	return t.appliedPosition().index, t.appliedPosition().term
 }
@@ -82,9 +88,10 @@ func compareNewestFirst(a, b salvageTree) int {
 	return cmp.Compare(b.appliedPosition().index, a.appliedPosition().index)
 }
 
-// findTrees returns those of the last two transactions, by the meta pages or else by a search.
+// findTrees returns the trees of the last two transactions, newest first. It finds them through the
+// meta pages, or else by searching all pages.
 func (f damagedFile) findTrees() (list []salvageTree) {
-	m, _ := readNewestMetaPage(f.file) // without one there is no tree
+	m, _ := readNewestMetaPage(f.file) // without a meta page, only the search finds trees
 	newest, referenced := f.readTreeAt(m.rootID)
 	if referenced {
 		newest.referencedByMeta = true
@@ -100,16 +107,19 @@ func (f damagedFile) findTrees() (list []salvageTree) {
 	return list[:min(len(list), 2)]
 }
 
-// keyGap is where records may be missing: between two keys, nil for the ends.
+// keyGap is a range between two keys in which records may be missing. A nil key means that the
+// range is unbounded on that side.
 type keyGap struct{ after, before []byte }
 
-// salvager is a file that is being put together.
+// salvager assembles a new state file from the records of damaged files.
 type salvager struct {
 	writer *fileWriter
-	gaps   []keyGap // in order
+	gaps   []keyGap // in key order
 	err    error
 }
 
+// collectRecords copies the records of the first tree, and fills the remaining gaps from the other
+// trees and then from all leaves of files.
 func (s *salvager) collectRecords(trees []salvageTree, files []damagedFile) SalvageResult {
 	var newest salvageTree
 	if len(trees) > 0 {
@@ -122,7 +132,7 @@ func (s *salvager) collectRecords(trees []salvageTree, files []damagedFile) Salv
 		s.fillGapsFromTree(t)
 		exact = hasSum && s.writer.checksumSum == want || !hasSum && len(s.gaps) == 0 && t.referencedByMeta && t.appliedPosition() == at && s.writer.maxKey != nil
 		if len(s.gaps) == 0 && hasSum && !exact && t.appliedPosition() == at {
-			s.gaps = []keyGap{{}} // a wrong number led to a true page
+			s.gaps = []keyGap{{}} // a corrupt page ID led to a valid page
 		}
 		if exact || len(s.gaps) == 0 {
 			return SalvageResult{at.index, at.term, exact}
@@ -134,7 +144,7 @@ func (s *salvager) collectRecords(trees []salvageTree, files []damagedFile) Salv
 	return SalvageResult{at.index, at.term, hasSum && s.writer.checksumSum == want}
 }
 
-// addIfInGap takes a record that lies in a gap.
+// addIfInGap adds a record to the new file if its key lies in a gap.
 func (s *salvager) addIfInGap(r salvagedRecord) {
 	i, _ := slices.BinarySearchFunc(s.gaps, r.key, func(g keyGap, key []byte) int { return bytes.Compare(g.after, key) })
 	if i > 0 && s.err == nil && isBelowBound(r.key, s.gaps[i-1].before) {
@@ -144,7 +154,8 @@ func (s *salvager) addIfInGap(r salvagedRecord) {
 
 func isBelowBound(key, end []byte) bool { return end == nil || bytes.Compare(key, end) < 0 }
 
-// fillGapsFromTree takes what a tree has in the gaps, and leaves those that it has, too.
+// fillGapsFromTree adds the tree's records that lie in the current gaps. Afterwards, only the
+// ranges that are also gaps in this tree remain as gaps.
 func (s *salvager) fillGapsFromTree(t salvageTree) {
 	var treeGaps []keyGap
 	var last []byte
@@ -168,11 +179,11 @@ func (s *salvager) fillGapsFromTree(t salvageTree) {
 	}
 }
 
-// intersectGaps returns what lies in gaps of both lists.
+// intersectGaps returns the ranges that lie in a gap of both lists.
 func intersectGaps(a, b []keyGap) (both []keyGap) {
 	for len(a) > 0 && len(b) > 0 {
 		if a[0].before == nil || !isBelowBound(a[0].before, b[0].before) {
-			a, b = b, a // a's ends first
+			a, b = b, a // ensures that a's first gap ends first
 		}
 		g := a[0]
 		if bytes.Compare(b[0].after, g.after) > 0 {
@@ -186,7 +197,9 @@ func intersectGaps(a, b []keyGap) (both []keyGap) {
 	return both
 }
 
-// fillGapsFromAllLeaves offers the records of every leaf. Nothing tells which of two is the newer; more often it is the later in the file.
+// fillGapsFromAllLeaves tries the records of every leaf in a file, from the last page to the first.
+// Nothing shows which of two versions of a record is newer, but it is more often the one that comes
+// later in the file.
 func (s *salvager) fillGapsFromAllLeaves(f damagedFile) {
 	for id := f.pageCount; id >= 2; id-- {
 		b := f.readPage(id)
@@ -199,7 +212,8 @@ func (s *salvager) fillGapsFromAllLeaves(f damagedFile) {
 	}
 }
 
-// ApplyRepair changes the state outside any entry, durably, and calls it that of an entry. It is for what was salvaged.
+// ApplyRepair applies fn outside of any raft entry, sets the applied position to index and term,
+// and flushes. It is meant for repairing a salvaged state.
 func (s *Store) ApplyRepair(index, term uint64, fn func(Writer) error) error {
 	s.mu.Lock()
 	s.applied, s.durable = raftPosition{}, raftPosition{}

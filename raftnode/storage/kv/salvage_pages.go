@@ -8,16 +8,18 @@ import (
 	"slices"
 )
 
-// damagedFile is a file in which nothing is trusted but checksums.
+// damagedFile reads a damaged state file. It trusts nothing in the file except checksums.
 type damagedFile struct {
 	file      io.ReaderAt
 	pageCount uint64
 }
 
-// salvagedRecord is an entry of a leaf; without a key, any number of them that cannot be read.
+// salvagedRecord is an element read from a leaf. A record without a key stands for any number of
+// unreadable records.
 type salvagedRecord struct{ key, value []byte }
 
-// readPage returns a page with as many behind it as its entries claim; zeros for what cannot be read.
+// readPage returns a page, with as many overflow pages as its elements claim to need. Unreadable
+// data is returned as zeros.
 func (f damagedFile) readPage(id uint64) []byte {
 	b := make([]byte, pageSize)
 	if id < 2 || id >= f.pageCount {
@@ -37,13 +39,15 @@ func (f damagedFile) readPage(id uint64) []byte {
 	return b
 }
 
-// looksLikePage reports whether a head bears a number, or is right in all else.
+// looksLikePage reports whether a page header either has the expected ID or is valid in all other
+// respects.
 func looksLikePage(b []byte, id uint64) bool {
 	flags, count := binary.LittleEndian.Uint16(b[8:]), int(binary.LittleEndian.Uint16(b[10:]))
 	return binary.LittleEndian.Uint64(b) == id || (flags == leafPageFlag || flags == branchPageFlag) && count == countFromFirstKeyOffset(b, flags == leafPageFlag)
 }
 
-// looksLikeBranch goes by two of three signs: the flags, and the first word of two entries, which in a leaf is 0 or 1.
+// looksLikeBranch reports whether b is a branch page, by a majority of three indicators. These are
+// the page flags and the first word of each of the first two elements, which is 0 or 1 in a leaf.
 func looksLikeBranch(b []byte) bool {
 	le := binary.LittleEndian
 	if len(b) < pageHeaderSize+2*elementHeaderSize {
@@ -56,8 +60,9 @@ func looksLikeBranch(b []byte) bool {
 	return le.Uint16(b[10:]) > 1 && le.Uint32(b[pageHeaderSize+elementHeaderSize:]) > bucketFlag
 }
 
-// guessElementCount returns the number of entries: by the head, unless that differs from the place of the
-// first key and this is borne out, by the second entry or by the checksum.
+// guessElementCount returns the number of elements in a page. It uses the count in the page header,
+// unless the offset of the first key implies a different count that the second element or the first
+// record's checksum confirms.
 func guessElementCount(b []byte, leaf bool) int {
 	le := binary.LittleEndian
 	maxCount := (len(b) - pageHeaderSize) / elementHeaderSize
@@ -73,7 +78,8 @@ func guessElementCount(b []byte, leaf bool) int {
 	return min(declared, maxCount)
 }
 
-// salvageLeaf reads a leaf. Each entry begins where the one before ends, whatever its head says.
+// salvageLeaf returns the records of a possibly corrupt leaf. It first assumes that each record
+// starts where the previous one ends, regardless of the offset in its header.
 func salvageLeaf(b []byte) (list []salvagedRecord) {
 	le := binary.LittleEndian
 	count := guessElementCount(b, true)
@@ -99,7 +105,8 @@ func salvageLeaf(b []byte) (list []salvagedRecord) {
 	return list
 }
 
-// salvageRecord reads the record that b begins with, though one of its two lengths or one of its bytes be wrong.
+// salvageRecord reads the record at the start of b, given the key length k and value length v from
+// its header. It succeeds even if one of the two lengths or one byte of the record is wrong.
 func salvageRecord(b []byte, k, v uint64) salvagedRecord {
 	fits := func(k, size uint64) bool {
 		return k > 0 && k <= MaxKeySize && k+checksumSize <= size && size <= uint64(len(b))
@@ -122,17 +129,20 @@ func salvageRecord(b []byte, k, v uint64) salvagedRecord {
 	return salvagedRecord{}
 }
 
-// crcSyndrome is zero for bytes that end with their checksum.
+// crcSyndrome returns the XOR of the computed and the stored checksum of b. The result is zero if b
+// ends with its correct checksum.
 func crcSyndrome(b []byte) uint32 {
 	n := len(b) - checksumSize
 	return crc32.Checksum(b[:n], crc32cTable) ^ binary.LittleEndian.Uint32(b[n:])
 }
 
-// maxCorrectableSize bounds the records that are put right, in bytes. Of those with more than one wrong byte,
-// one in 2^24 for each byte of their length looks as if it had only one.
+// maxCorrectableSize is the size in bytes of the largest record that is corrected. The limit bounds
+// the risk of a false correction. A record with several wrong bytes looks like a record with one
+// wrong byte with a probability of 1 in 2^24 per byte of its length.
 const maxCorrectableSize = 8 << 10
 
-// findChecksummedLength returns the length of the first bytes of b that end with their checksum, zero when none do.
+// findChecksummedLength returns the length of the shortest prefix of b that ends with its own
+// checksum, or zero if there is none.
 func findChecksummedLength(b []byte) uint64 {
 	var crc uint32
 	for n := 1; n+checksumSize <= min(len(b), maxCorrectableSize); n++ {
@@ -143,8 +153,11 @@ func findChecksummedLength(b []byte) uint64 {
 	return 0
 }
 
-// correctSingleByte returns b with the one byte changed that makes its checksum hold; nil unless there is just one.
-// A CRC is linear: run backwards from the syndrome, its register holds nothing but the error when it is at that byte.
+// correctSingleByte returns a copy of b in which one byte is changed so that the checksum matches.
+// It returns nil unless there is exactly one such change.
+//
+// A CRC is linear. When it is run backward from the syndrome, its register contains only the error
+// at the moment when it reaches the wrong byte.
 func correctSingleByte(b []byte) (fixed []byte) {
 	if len(b) > maxCorrectableSize {
 		return nil
@@ -176,22 +189,24 @@ func correctSingleByte(b []byte) (fixed []byte) {
 	return fixed
 }
 
-// salvageTree is the state as of one transaction.
+// salvageTree is the B+tree of one transaction in a damaged file.
 type salvageTree struct {
 	damagedFile
 	fileMetadata
-	dataBucketValue  []byte // the entry of the table of records in the root page
-	referencedByMeta bool   // by a meta page: else its pages may have been used again
+	dataBucketValue  []byte // value of the data bucket's element in the root page
+	referencedByMeta bool   // if false, the tree's pages may have been reused
 }
 
-// readTreeAt reads a root page; false when it is none, or does not tell its position.
+// readTreeAt reads the page id as the root page of a tree. It returns false if the page is not a
+// root page or its applied position is unreadable.
 func (f damagedFile) readTreeAt(id uint64) (t salvageTree, ok bool) {
 	b := f.readPage(id)
 	t.damagedFile = f
 	if b[pageHeaderSize] != bucketFlag && b[pageHeaderSize+elementHeaderSize] != bucketFlag || looksLikeBranch(b) {
 		return t, false
 	}
-	// The first table follows the two heads, and the second the first: two numbers tell where that is.
+	// The first bucket follows the two element headers, and the second bucket follows the first.
+	// Two header fields each give the boundary between them, so try both.
 	const first = pageHeaderSize + 2*elementHeaderSize + 4
 	le := binary.LittleEndian
 	for _, end := range []uint64{first + uint64(le.Uint32(b[pageHeaderSize+12:])), pageHeaderSize + elementHeaderSize + uint64(le.Uint32(b[pageHeaderSize+elementHeaderSize+4:]))} {
@@ -205,7 +220,8 @@ func (f damagedFile) readTreeAt(id uint64) (t salvageTree, ok bool) {
 	return t, t.appliedValue != nil
 }
 
-// walk tells the records of the tree, in order as far as the pages are true.
+// walk calls visit for each record of the tree. The records are in key order as far as the pages
+// are intact.
 func (t salvageTree) walk(visit func(salvagedRecord)) {
 	if len(t.dataBucketValue) >= bucketHeaderSize+pageHeaderSize {
 		t.walkPage(t.dataBucketValue[bucketHeaderSize:], nil, maxTreeDepth, nil, visit)
@@ -214,7 +230,8 @@ func (t salvageTree) walk(visit func(salvagedRecord)) {
 	t.walkPage(t.readPage(binary.LittleEndian.Uint64(t.dataBucketValue)), nil, 0, map[uint64]bool{}, visit)
 }
 
-// differByAtMostOneByte reports whether two keys differ in one byte at most.
+// differByAtMostOneByte reports whether two keys have the same length and differ in at most one
+// byte.
 func differByAtMostOneByte(a, b []byte) bool {
 	i := 0
 	for i < min(len(a), len(b)) && a[i] == b[i] {
@@ -223,7 +240,9 @@ func differByAtMostOneByte(a, b []byte) bool {
 	return len(a) == len(b) && (i == len(a) || bytes.Equal(a[i+1:], b[i+1:]))
 }
 
-// walkPage walks a page that should begin with a key (nil: any). Where it does not, something may be missing.
+// walkPage calls visit for each record in or below the page b. The page should start with firstKey,
+// unless that is nil. If it does not, records may be missing, and visit receives records without a
+// key to mark the gaps.
 func (t salvageTree) walkPage(b, firstKey []byte, depth int, seen map[uint64]bool, visit func(salvagedRecord)) {
 	if depth >= maxTreeDepth || !looksLikeBranch(b) {
 		list := salvageLeaf(b)

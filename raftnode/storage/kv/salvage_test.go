@@ -20,8 +20,9 @@ func must(t testing.TB, err error) {
 	}
 }
 
-// sampleStateFile returns a file at entry 4 with a branch, leaves and pages out of use, and its records at each entry; without
-// the sum it is as the first version wrote it.
+// sampleStateFile returns the bytes of a state file at entry 4 that has a branch page, leaves and
+// free pages. It also returns the records as of each entry. If withSum is false, the file has no
+// checksum sum, like the files of the first release.
 func sampleStateFile(t testing.TB, withSum bool) (file []byte, want map[uint64]string) {
 	s, want := newTestStore(t), map[uint64]string{}
 	for i := range 4 {
@@ -45,6 +46,8 @@ func sampleStateFile(t testing.TB, withSum bool) (file []byte, want map[uint64]s
 	return file[:m.pageCount*pageSize], want
 }
 
+// salvageFiles runs [Salvage] on files with the given contents, and returns its result and the
+// salvaged records.
 func salvageFiles(t testing.TB, dir string, files ...[]byte) (SalvageResult, string) {
 	t.Helper()
 	var from []string
@@ -60,7 +63,8 @@ func salvageFiles(t testing.TB, dir string, files ...[]byte) (SalvageResult, str
 	return got, dumpRecords(t, s)
 }
 
-// One wrong byte costs one record at most, seldom any, and never one that is not told of.
+// TestSalvage_SingleWrongByte checks that one wrong byte rarely loses a record, never loses more
+// than one, and never loses one without reporting it.
 func TestSalvage_SingleWrongByte(t *testing.T) {
 	flips := 60
 	if os.Getenv("REDHEN_SWEEP") != "" {

@@ -13,18 +13,19 @@ import (
 	"redhen/provision/atomicfile"
 )
 
-// Snapshot describes a file that Copy wrote.
+// Snapshot describes a file that [Store.WriteSnapshot] wrote.
 type Snapshot struct {
-	Index, Term uint64   // of the last entry applied in it
-	Size        int64    // bytes of the file
+	Index, Term uint64   // of the last entry applied in the file
+	Size        int64    // file size in bytes
 	Hash        [32]byte // SHA-256 of the file
 }
 
-// maxWriterTxBytes is how many bytes of entries a transaction of Copy writes.
+// maxWriterTxBytes is how many bytes of records a fileWriter writes per transaction.
 const maxWriterTxBytes = 8 << 20
 
-// WriteSnapshot flushes and writes the state as one compact, synced file that Open and
-// Replace accept. A file at path is replaced. Apply and Flush go on meanwhile.
+// WriteSnapshot flushes the store and writes its state to a compact, synced file that [Open] and
+// [Store.Replace] accept. An existing file at path is replaced. [Store.Apply] and [Store.Flush] can
+// run in the meantime.
 func (s *Store) WriteSnapshot(path string) (Snapshot, error) {
 	snap, err := s.writeSnapshot(path)
 	if err != nil {
@@ -49,14 +50,16 @@ func (s *Store) writeSnapshot(path string) (Snapshot, error) {
 	return Snapshot{at.index, at.term, size, hash}, err
 }
 
-// flushedView is the file as it was after a flush, until tx ends.
+// flushedView is a read-only view of the file as it was directly after a flush. It is valid until
+// tx ends.
 type flushedView struct {
 	tx          *bolt.Tx
 	records     *fileReader
 	checksumSum uint64
 }
 
-// copyTo writes the records, which must have their sum, to a new file.
+// copyTo writes the records to a new file, and checks that they add up to the expected checksum
+// sum.
 func (m flushedView) copyTo(path string) (at raftPosition, err error) {
 	err = recoverReadPanics(func() error {
 		if at, err = readPosition(m.tx); err != nil {
@@ -74,7 +77,8 @@ func (m flushedView) copyTo(path string) (at raftPosition, err error) {
 	return at, err
 }
 
-// flushAndView flushes and returns exactly what was flushed; then runs before the next flush.
+// flushAndView flushes the store and returns a view of exactly the flushed state. It calls
+// afterFlush before any further flush can run.
 func (s *Store) flushAndView(afterFlush func()) (m flushedView, err error) {
 	s.flushMu.Lock()
 	defer s.flushMu.Unlock()
@@ -98,7 +102,8 @@ func (s *Store) flushAndView(afterFlush func()) (m flushedView, err error) {
 	return m, err
 }
 
-// writeStateFile writes a new file with r's entries, and returns their sum.
+// writeStateFile writes a new state file with the records of r, and returns the sum of their
+// checksums.
 func writeStateFile(path string, r Reader, at raftPosition) (uint64, error) {
 	w, err := newFileWriter(path)
 	if err != nil {
@@ -113,15 +118,15 @@ func writeStateFile(path string, r Reader, at raftPosition) (uint64, error) {
 	return w.checksumSum, w.finish(at)
 }
 
-// fileWriter fills a new file, best in ascending order of keys. Nothing is synced
-// before all is written: the file does not count until then.
+// fileWriter writes a new state file. It is most efficient if keys arrive in ascending order.
+// Nothing is synced until all records are written, because the file is not used before then.
 type fileWriter struct {
 	db          *bolt.DB
-	file        *os.File // db's
+	file        *os.File // the file underlying db
 	tx          *bolt.Tx
 	txBytes     int
 	checksumSum uint64
-	maxKey      []byte // the highest key
+	maxKey      []byte // the highest key so far
 }
 
 func newFileWriter(path string) (*fileWriter, error) {
@@ -145,7 +150,7 @@ func newFileWriter(path string) (*fileWriter, error) {
 	return &fileWriter{db: db, file: file}, nil
 }
 
-// put adds a record, unless one has that key.
+// put adds a record, unless a record with that key exists.
 func (w *fileWriter) put(k, v []byte) (err error) {
 	if w.tx == nil {
 		if w.tx, err = w.db.Begin(true); err != nil {
@@ -153,7 +158,7 @@ func (w *fileWriter) put(k, v []byte) (err error) {
 		}
 	}
 	b := w.tx.Bucket(dataBucket)
-	b.FillPercent = 0.95 // keys come behind the last
+	b.FillPercent = 0.95 // keys are appended in ascending order
 	if bytes.Compare(k, w.maxKey) > 0 {
 		w.maxKey = append(w.maxKey[:0], k...)
 	} else if b.Get(k) != nil {
@@ -170,6 +175,7 @@ func (w *fileWriter) put(k, v []byte) (err error) {
 	return err
 }
 
+// finish records the applied position and the checksum sum, and then syncs and closes the file.
 func (w *fileWriter) finish(at raftPosition) error {
 	if w.tx != nil {
 		if err := w.tx.Commit(); err != nil {
@@ -189,12 +195,12 @@ func (w *fileWriter) finish(at raftPosition) error {
 
 func (w *fileWriter) close() {
 	if w.tx != nil {
-		w.tx.Rollback() // Close would wait for it
+		w.tx.Rollback() // Close would wait for the transaction
 	}
 	w.db.Close()
 }
 
-// HashFile returns the size of a file, whole or damaged, and its SHA-256.
+// HashFile returns the size and the SHA-256 hash of a file, whether or not it is damaged.
 func HashFile(path string) (size int64, sum [32]byte, err error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -208,9 +214,9 @@ func HashFile(path string) (size int64, sum [32]byte, err error) {
 	return size, [32]byte(h.Sum(nil)), nil
 }
 
-// Replace verifies the file at path, which must be in the directory of the store,
-// and puts it in the place of the store's own: pending changes and the second copy go. It
-// waits for running Views. A file that fails the check changes nothing.
+// Replace verifies the file at path and renames it over the store's own file. The file must be in
+// the store's directory. Pending changes and the backup copy are discarded. Replace waits for
+// running views. If the file fails verification, nothing changes.
 func (s *Store) Replace(path string) error {
 	s.dbMu.Lock()
 	defer s.dbMu.Unlock()
@@ -220,10 +226,10 @@ func (s *Store) Replace(path string) error {
 	if err := verifyAndSyncFile(path); err != nil {
 		return fmt.Errorf("replace state file: %w", err)
 	}
-	if err := s.removeBackup(); err != nil { // it must not pass for a copy of the new one
+	if err := s.removeBackup(); err != nil { // it must not be taken for a backup of the new file
 		return fmt.Errorf("replace state file: %w", err)
 	}
-	closeErr := s.closeFiles() // the old file's last words do not matter, but are told if the rest fails
+	closeErr := s.closeFiles() // an error here is reported only if the rename fails too
 	if err := atomicfile.Rename(path, s.path); err != nil {
 		return fmt.Errorf("replace state file: %w", errors.Join(err, closeErr))
 	}
@@ -236,7 +242,7 @@ func (s *Store) Replace(path string) error {
 	return nil
 }
 
-// verifyAndSyncFile verifies and syncs a file that came from another box.
+// verifyAndSyncFile verifies and syncs a state file that came from another box.
 func verifyAndSyncFile(path string) error {
 	f, err := os.Open(path)
 	if err != nil {

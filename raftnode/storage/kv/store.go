@@ -26,48 +26,51 @@ var (
 	formatVersion = []byte{1}
 )
 
-// minMmapSize is how much address space a file gets at least: bbolt must wait for all
-// readers when a file outgrows its mapping, so it seldom should.
+// minMmapSize is the minimum address space in bytes that is mapped for a file. bbolt must wait for
+// all readers when a file outgrows its mapping, so that should be rare.
 const minMmapSize = 256 << 20
 
-// fileGrowthStep is by how much a file grows at a time, in bytes.
+// fileGrowthStep is the number of bytes by which a file grows at a time.
 const fileGrowthStep = 1 << 20
 
-// Store is one state file. All methods may be called concurrently; Apply and
-// Flush each run one at a time, beside each other and beside any number of Views.
+// Store is one open state file. All methods are safe for concurrent use. Calls of [Store.Apply] are
+// serialized, and so are calls of [Store.Flush]. One of each can run concurrently with any number
+// of [Store.View] calls.
 type Store struct {
 	path     string
 	onDamage func(error) // see OnDamage
 
-	// dbMu is held for reading by whoever uses db, for writing by Replace and Close.
+	// dbMu is read-locked by every user of db, and write-locked by [Store.Replace] and
+	// [Store.Close].
 	dbMu sync.RWMutex
-	db   *bolt.DB // nil once closed
-	file *os.File // db's
+	db   *bolt.DB // nil once the store is closed
+	file *os.File // the file underlying db
 
 	lastCommit    atomic.Pointer[commitInfo]
-	fullyVerified atomic.Bool // see Checked
+	fullyVerified atomic.Bool // see IsFullyVerified
 	abortingScans atomic.Bool // see AbortLongScans
 	backup        backupCopy
 
 	sumHistory sumHistory
 
-	flushMu     sync.Mutex    // one Flush at a time; taken before mu
-	checksumSum uint64        // of the records in the file; under flushing
-	backlog     backupBacklog // under flushing
+	flushMu     sync.Mutex    // serializes flushes; acquired before mu
+	checksumSum uint64        // of the records in the file; guarded by flushMu
+	backlog     backupBacklog // guarded by flushMu
 
-	mu       sync.Mutex   // guards what follows
-	pending  *changeSet   // applied, not yet being written
+	mu       sync.Mutex   // guards the fields below
+	pending  *changeSet   // applied, but not yet being flushed
 	inFlight *changeSet   // being written by Flush; nil otherwise
-	applied  raftPosition // Invariant: applied >= durable
+	applied  raftPosition // invariant: applied >= durable
 	durable  raftPosition
-	fatalErr error // why nothing can be applied or flushed any more
+	fatalErr error // if set, all applies and flushes fail with this error
 }
 
+// raftPosition identifies a raft entry by its index and term.
 type raftPosition struct{ index, term uint64 }
 
-// Open opens the state file, or makes an empty one; its directory must exist. The
-// whole file is read and verified first: a damaged file gives ErrDamaged and is
-// left as it is.
+// Open opens the state file at path, or creates an empty one. The directory must exist. Open first
+// reads and verifies the whole file. If the file is damaged, Open returns [ErrDamaged] and leaves
+// the file unchanged.
 func Open(path string) (*Store, error) {
 	s := &Store{path: path, pending: new(changeSet)}
 	if err := s.open(false); err != nil {
@@ -115,7 +118,7 @@ func (s *Store) open(lazy bool) error {
 	return nil
 }
 
-// createIfMissing makes an empty file where there is none, whole or not at all.
+// createIfMissing atomically creates an empty state file at path, unless a file exists there.
 func createIfMissing(path string) error {
 	if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
 		return err
@@ -130,7 +133,7 @@ func createIfMissing(path string) error {
 	return atomicfile.Rename(tempPath, path)
 }
 
-// openLocked opens the file, and locks it against other processes.
+// openLocked opens the file and locks it against other processes.
 func openLocked(path string) (*os.File, error) {
 	file, err := os.OpenFile(path, os.O_RDWR, 0o600)
 	if err != nil {
@@ -146,7 +149,8 @@ func openLocked(path string) (*os.File, error) {
 	return nil, err
 }
 
-// verifyOnOpen verifies the file, or its top where that will do, and returns the sum of its records.
+// verifyOnOpen verifies the file and returns the sum of its record checksums. If lazy is true, it
+// verifies only the topmost pages where that is sufficient.
 func (s *Store) verifyOnOpen(file *os.File, lazy bool) (uint64, error) {
 	if lazy {
 		if sum, ok := quickVerify(file); ok {
@@ -182,7 +186,7 @@ func openBolt(path string, options *bolt.Options) (db *bolt.DB, err error) {
 	return db, err
 }
 
-// initBuckets makes the tables of a new file.
+// initBuckets creates the buckets and the metadata of a new file.
 func initBuckets(tx *bolt.Tx) error {
 	meta, err := tx.CreateBucketIfNotExists(metaBucket)
 	if err != nil {
@@ -222,31 +226,31 @@ func writePosition(tx *bolt.Tx, at raftPosition, sum uint64) error {
 	return errors.Join(meta.Put(appliedKey, withChecksum(appliedKey, b)), meta.Put(checksumSumKey, withChecksum(checksumSumKey, binary.BigEndian.AppendUint64(b, sum))))
 }
 
-// Applied returns the index and term of the last entry applied, flushed or not.
+// Applied returns the index and term of the last applied entry, whether or not it has been flushed.
 func (s *Store) Applied() (index, term uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.applied.index, s.applied.term
 }
 
-// DurableIndex returns the index of the last entry whose effects are on disk: the log
-// may be cut up to it.
+// DurableIndex returns the index of the last entry whose effects are on disk. The raft log may be
+// compacted up to this index.
 func (s *Store) DurableIndex() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.durable.index
 }
 
-// PendingKeyCount returns how many changed keys wait for Flush.
+// PendingKeyCount returns the number of changed keys that are waiting for [Store.Flush].
 func (s *Store) PendingKeyCount() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.pending.Len()
 }
 
-// Apply runs fn, which applies the entry at index, and keeps all it wrote, or
-// nothing if it returns an error. The index must be above the last one applied.
-// fn must be a pure function of what it reads and may not call the Store.
+// Apply calls fn to apply the raft entry at index. It keeps all of fn's writes, or none of them if
+// fn returns an error. The index must be greater than the last applied index. fn must be a pure
+// function of the data that it reads, and must not call the store.
 func (s *Store) Apply(index, term uint64, fn func(Writer) error) error {
 	return s.reportIfDamaged(s.apply(index, term, fn))
 }
@@ -289,8 +293,8 @@ func (s *Store) checkUsable() error {
 	return s.fatalErr
 }
 
-// readWithChanges runs fn over the given changes, the frozen ones and the file. The caller
-// holds life, and mu unless it ran begin itself.
+// readWithChanges calls fn with a reader that layers top over the changes being flushed and over
+// the file. The caller must hold dbMu and mu.
 func (s *Store) readWithChanges(top *changeSet, fn func(Reader) error) error {
 	tx, r, err := s.beginLayeredRead(top, nil)
 	if err != nil {
@@ -300,8 +304,9 @@ func (s *Store) readWithChanges(top *changeSet, fn func(Reader) error) error {
 	return recoverReadPanics(func() error { return fn(r) })
 }
 
-// beginLayeredRead opens a transaction of the file and lays the changes over it. It runs
-// under mu, so that the file has the frozen changes or none beyond them.
+// beginLayeredRead opens a read transaction and layers the changes being flushed and then top over
+// it. The caller must hold mu. This ensures that the file contains no changes newer than those
+// being flushed.
 func (s *Store) beginLayeredRead(top *changeSet, aborting *atomic.Bool) (*bolt.Tx, Reader, error) {
 	if err := s.checkNotRolledBack(); err != nil {
 		return nil, nil, err
@@ -317,7 +322,7 @@ func (s *Store) beginLayeredRead(top *changeSet, aborting *atomic.Bool) (*bolt.T
 		return nil
 	})
 	if err != nil {
-		if tx != nil { // the bucket could not be read
+		if tx != nil { // the data bucket was unreadable
 			tx.Rollback()
 		}
 		return nil, nil, err
@@ -330,19 +335,20 @@ func (s *Store) beginLayeredRead(top *changeSet, aborting *atomic.Bool) (*bolt.T
 	return tx, r, nil
 }
 
-// View runs fn over the state as of the last entry applied. Later entries may be
-// applied and flushed meanwhile; fn does not see them. It should be short (a file
-// that must grow waits for it) and may not call the Store.
+// View calls fn with the state as of the last applied entry. Later entries may be applied and
+// flushed in the meantime, but fn does not see them. fn should return quickly, because a write that
+// needs to grow the file waits for it. fn must not call the store.
 func (s *Store) View(fn func(Reader) error) error {
 	return s.ViewWithIndex(func(r Reader, _ uint64) error { return fn(r) })
 }
 
-// ViewWithIndex is View that tells fn the index of the last entry applied.
+// ViewWithIndex is like [Store.View], but also passes the index of the last applied entry to fn.
 func (s *Store) ViewWithIndex(fn func(r Reader, applied uint64) error) error {
 	return s.ViewWithPosition(func(r Reader, index, _ uint64) error { return fn(r, index) })
 }
 
-// ViewWithPosition is ViewWithIndex that also tells the term of that entry.
+// ViewWithPosition is like [Store.View], but also passes the index and term of the last applied
+// entry to fn.
 func (s *Store) ViewWithPosition(fn func(r Reader, index, term uint64) error) error {
 	s.dbMu.RLock()
 	defer s.dbMu.RUnlock()
@@ -357,16 +363,15 @@ func (s *Store) ViewWithPosition(fn func(r Reader, index, term uint64) error) er
 		return s.reportIfDamaged(err)
 	}
 	defer tx.Rollback()
-	var fnErr error // may be of another file
+	var fnErr error // may be about another file, so it is not reported as damage
 	if err := recoverReadPanics(func() error { fnErr = fn(r, at.index, at.term); return nil }); err != nil {
 		return s.reportIfDamaged(err)
 	}
 	return fnErr
 }
 
-// Flush writes all pending changes and the applied index in one transaction and
-// returns when they are synced. After ErrDiskFull it may be tried again; any other
-// error stops the store for good.
+// Flush writes all pending changes and the applied index in one transaction, and returns when they
+// are synced. After [ErrDiskFull] it may be retried. Any other error stops the store permanently.
 func (s *Store) Flush() error {
 	s.dbMu.RLock()
 	defer s.dbMu.RUnlock()
@@ -391,7 +396,8 @@ func (s *Store) flushLocked() error {
 	return s.finishFlush(at, err)
 }
 
-// beginFlush takes the pending changes; a zero position says that there are none.
+// beginFlush moves the pending changes to inFlight and returns the applied position. It returns the
+// zero position if there is nothing to flush.
 func (s *Store) beginFlush() (raftPosition, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -405,7 +411,8 @@ func (s *Store) beginFlush() (raftPosition, error) {
 	return s.applied, nil
 }
 
-// finishFlush ends a flush: the frozen changes are in the file, or again pending.
+// finishFlush completes a flush that ended with err. After a success, the changes in inFlight are
+// durable. After a failure, they become pending again.
 func (s *Store) finishFlush(at raftPosition, err error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -427,6 +434,8 @@ func (s *Store) finishFlush(at raftPosition, err error) error {
 	return err
 }
 
+// writeChanges writes the changes and the applied position in tx, and updates the checksum sum that
+// sum points to.
 func writeChanges(tx *bolt.Tx, c *changeSet, at raftPosition, sum *uint64) (err error) {
 	before, seen := newFileReader(tx), map[uint64]bool{}
 	data := tx.Bucket(dataBucket)
@@ -454,7 +463,7 @@ func isDiskFull(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
-// Close flushes and closes the file. Close again does nothing.
+// Close flushes and closes the store. Further calls do nothing.
 func (s *Store) Close() error {
 	s.AbortLongScans()
 	s.dbMu.Lock()
@@ -467,7 +476,7 @@ func (s *Store) Close() error {
 		err = s.flushLocked()
 	}
 	if s.fatalErr == nil && s.backup.store != nil {
-		_ = s.updateBackupIncrementally(nil) // else it stays as it is, and the log has the rest
+		_ = s.updateBackupIncrementally(nil) // if this fails, the raft log has what the backup lacks
 	}
 	return errors.Join(err, s.closeFiles())
 }

@@ -61,9 +61,9 @@ func TestFlush_StoresAppliedIndexWithData(t *testing.T) {
 	if s.DurableIndex() != 5 || s.PendingKeyCount() != 0 {
 		t.Errorf("after flush: durable %d, pending %d", s.DurableIndex(), s.PendingKeyCount())
 	}
-	mustApply(t, s, 6) // an entry that changes nothing counts too
+	mustApply(t, s, 6) // an entry without changes also advances the index
 	mustApply(t, s, 9, "b=2")
-	// A box that loses power here has what was flushed and nothing else.
+	// After a power cut at this point, the file contains only what was flushed.
 	lost := filepath.Join(t.TempDir(), "copy.db")
 	b, err := os.ReadFile(path)
 	if err == nil {
@@ -110,7 +110,7 @@ func TestApply_PropagatesCallerPanic(t *testing.T) {
 		if recover() == nil {
 			t.Error("the panic was swallowed")
 		}
-		mustApply(t, s, 1, "a=1") // and nothing is left locked
+		mustApply(t, s, 1, "a=1") // no lock is left held
 	}()
 	s.Apply(1, 1, func(Writer) error { panic("mine") })
 }
@@ -150,7 +150,8 @@ func TestView_IgnoresLaterEntries(t *testing.T) {
 	}
 }
 
-// TestView_ConsistentDuringConcurrentFlushes checks that each view sees whole entries only, whatever runs beside it.
+// TestView_ConsistentDuringConcurrentFlushes checks that a view sees only complete entries while
+// applies and flushes run concurrently.
 func TestView_ConsistentDuringConcurrentFlushes(t *testing.T) {
 	s := newTestStore(t)
 	var wg sync.WaitGroup

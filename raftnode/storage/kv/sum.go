@@ -5,14 +5,18 @@ import (
 	"encoding/binary"
 )
 
-// A checksum tells that a record is true, not that none is missing or of an earlier day. So a file
-// also has the sum of all their checksums, behind the position at which it was so: a version that
-// knows nothing of it leaves it standing, and then it says nothing.
+// checksumSumKey is the key in the meta bucket under which the sum of all record checksums is
+// stored. A record's own checksum shows that the record is intact, but only the sum reveals a
+// missing or outdated record.
+//
+// The sum is stored after the applied position at which it was computed. A release that does not
+// know the sum leaves it unchanged. The position then does not match, and the sum is ignored.
 var checksumSumKey = []byte("sum")
 
 var errSumMismatch = damageErrorf("the records are not those that were written")
 
-// storedChecksum is what a stored value adds to the sum.
+// storedChecksum returns the checksum at the end of a stored value, which is the value's
+// contribution to the sum.
 func storedChecksum(stored []byte) uint64 {
 	if len(stored) < checksumSize {
 		return 0
@@ -20,9 +24,11 @@ func storedChecksum(stored []byte) uint64 {
 	return uint64(binary.LittleEndian.Uint32(stored[len(stored)-checksumSize:]))
 }
 
-// fileMetadata are what a file says of itself, as far as it was read.
+// fileMetadata holds the encoded applied position and checksum sum from a file's meta bucket, as
+// far as they have been read.
 type fileMetadata struct{ appliedValue, sumValue []byte }
 
+// addRecord stores a record of the meta bucket if it is the applied position or the checksum sum.
 func (n *fileMetadata) addRecord(key, value []byte) {
 	switch {
 	case bytes.Equal(key, appliedKey) && len(value) == 16:
@@ -32,6 +38,8 @@ func (n *fileMetadata) addRecord(key, value []byte) {
 	}
 }
 
+// storedSum returns the stored checksum sum. It returns false if the sum is missing or belongs to
+// another position.
 func (n fileMetadata) storedSum() (uint64, bool) {
 	if n.appliedValue == nil || !bytes.HasPrefix(n.sumValue, n.appliedValue) {
 		return 0, false

@@ -6,14 +6,15 @@ import (
 	"sync"
 )
 
-// minSumHistoryLen is of how many of the last entries the sums are remembered, at least.
+// minSumHistoryLen is the minimum number of recent entries for which the checksum sum is
+// remembered.
 const minSumHistoryLen = 512
 
-// sumHistory is what the sum of the records was after each of the last entries. It has a lock of its
-// own, so that nobody who asks waits for the disk.
+// sumHistory records the sum of all record checksums after each recent entry. It has its own lock,
+// so that queries never wait for the disk.
 type sumHistory struct {
 	mu      sync.Mutex
-	entries []sumHistoryEntry // ascending, never empty once the store is open
+	entries []sumHistoryEntry // by ascending index; never empty once the store is open
 }
 
 type sumHistoryEntry struct{ index, sum uint64 }
@@ -33,9 +34,9 @@ func (t *sumHistory) add(index, sumDelta uint64) {
 	t.entries = append(t.entries, sumHistoryEntry{index, t.entries[len(t.entries)-1].sum + sumDelta})
 }
 
-// ChecksumSumAt returns the sum of the checksums of all records as they were after an entry; false unless
-// that is one of the last since the file was opened. Equal states have equal sums at every
-// box, and others once in 2³².
+// ChecksumSumAt returns the sum of all record checksums as it was after the entry at index. It
+// returns false unless that entry is one of the most recent since the file was opened. Equal states
+// have equal sums on every box. Different states have equal sums once in 2³² cases.
 func (s *Store) ChecksumSumAt(index uint64) (uint64, bool) {
 	t := &s.sumHistory
 	t.mu.Lock()
@@ -47,7 +48,7 @@ func (s *Store) ChecksumSumAt(index uint64) (uint64, bool) {
 	return t.entries[i].sum, true
 }
 
-// checksumSumDelta is what the changes add to the sum of the base.
+// checksumSumDelta returns the amount that the layer's changes add to the checksum sum of its base.
 func (l *Layer) checksumSumDelta() (d uint64) {
 	l.changes.Scan(func(k string, v []byte) bool {
 		key := []byte(k)

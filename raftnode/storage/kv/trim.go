@@ -11,10 +11,11 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// Trim gives the pages that the file does not use back to the disk: a file of bbolt never
-// gets shorter, but it may have holes. It reads the whole file; Flush waits meanwhile, readers do not.
-// errors.ErrUnsupported says that the file system makes no holes.
-// The second copy is trimmed, too.
+// Trim returns the file's unused pages to the file system by punching holes, because a bbolt file
+// never shrinks. It also trims the backup copy.
+//
+// Trim reads the whole file. [Store.Flush] waits in the meantime, but readers do not.
+// [errors.ErrUnsupported] means that the file system does not support holes.
 func (s *Store) Trim(ctx context.Context) error {
 	if err := s.trimFile(ctx); err != nil {
 		return s.reportIfDamaged(err)
@@ -42,6 +43,7 @@ func (s *Store) trimFile(ctx context.Context) error {
 	return nil
 }
 
+// lockAndWriteFreeList acquires the locks and calls writeFreeList, unless the store is closed.
 func (s *Store) lockAndWriteFreeList() error {
 	s.dbMu.RLock()
 	defer s.dbMu.RUnlock()
@@ -53,12 +55,13 @@ func (s *Store) lockAndWriteFreeList() error {
 	return s.writeFreeList()
 }
 
-// blockWriters returns the file, and a transaction that keeps everybody from writing it.
+// blockWriters returns a new handle for the file, and a write transaction that keeps all other
+// writers out.
 //
-// Invariant: until that ends, every reader and both meta pages have the same tree, and no list of free pages:
-// to write one takes room.
+// Invariant: until that transaction ends, every reader and both meta pages refer to the same tree.
+// They have no free page list, because writing one takes disk space.
 func (s *Store) blockWriters(ctx context.Context) (tx *bolt.Tx, file *os.File, err error) {
-	for !s.dbMu.TryLock() { // Lock would have all readers wait behind a slow one
+	for !s.dbMu.TryLock() { // Lock would make all readers wait behind a slow one
 		select {
 		case <-ctx.Done():
 			return nil, nil, ctx.Err()
@@ -88,7 +91,8 @@ func (s *Store) blockWriters(ctx context.Context) (tx *bolt.Tx, file *os.File, e
 	return tx, file, nil
 }
 
-// punchUnusedPages makes holes of the pages that a walk through the whole file does not come to.
+// punchUnusedPages verifies the whole file and punches holes for all pages that the verification
+// does not visit.
 func punchUnusedPages(ctx context.Context, file *os.File) error {
 	m, err := readNewestMetaPage(file)
 	if err != nil {
@@ -100,7 +104,7 @@ func punchUnusedPages(ctx context.Context, file *os.File) error {
 	if err := v.verifyTree(m); err != nil {
 		return err
 	}
-	from := uint64(2) // behind the meta pages
+	from := uint64(2) // the first page after the meta pages
 	for page := from; page <= end; page++ {
 		if _, used := v.usedPages[page]; !used && page < end {
 			continue

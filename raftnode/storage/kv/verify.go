@@ -10,11 +10,11 @@ import (
 	"syscall"
 )
 
-// pageSize is fixed, so that a file may move between boxes with other page sizes.
+// pageSize is fixed, so that a file can move between boxes whose systems have different page sizes.
 const pageSize = 4096
 
-// The file format of bbolt 1.5 (pages, meta pages and buckets of its package internal/common), as
-// far as verify needs it. All boxes are little-endian.
+// These constants describe the file format of bbolt 1.5 (the pages, meta pages and buckets of its
+// package internal/common), as far as verification needs it. All boxes are little-endian.
 const (
 	metaMagic         = 0xED0CDAED
 	metaVersion       = 2
@@ -23,28 +23,29 @@ const (
 	bucketFlag        = 0x01
 	pageHeaderSize    = 16 // id u64, flags u16, count u16, overflow u32
 	elementHeaderSize = 16 // branch: pos, ksize u32, page u64; leaf: flags, pos, ksize, vsize u32
-	metaDataSize      = 64 // behind the head
+	metaDataSize      = 64 // follows the page header
 	bucketHeaderSize  = 16 // root u64, sequence u64
 	maxTreeDepth      = 24
 	maxPageID         = 1 << 40
-	maxFreeListPages  = 1 << 16 // pages of the list of free ones: enough for 128 GiB
-	// maxOverflowPages is in pages: bbolt puts at least two entries into a page.
+	maxFreeListPages  = 1 << 16 // pages of the free list; enough for 128 GiB
+	// maxOverflowPages is the maximum number of overflow pages of one page. bbolt puts at least two
+	// elements in a page.
 	maxOverflowPages = 4 * (MaxValueSize + MaxKeySize) / pageSize
 )
 
-// fileVerifier walks a whole file by ordinary reads. bbolt itself trusts its pages: on
-// a bad one it panics, on some paths in a goroutine where nobody can recover, or
-// finds nothing where something is.
+// fileVerifier checks a whole file using ordinary reads. bbolt itself trusts its pages. On a
+// corrupt page it either fails to find existing data or panics, sometimes in a goroutine where the
+// panic cannot be recovered.
 type fileVerifier struct {
 	file       io.ReaderAt
-	pageCount  uint64              // pages from here on are not in use
-	usedPages  map[uint64]struct{} // in use
+	pageCount  uint64              // pages from this ID onward are not in use
+	usedPages  map[uint64]struct{} // pages found to be in use
 	freePages  freeList
-	checkAbort func() error // ends the walk with its error; nil: nothing does
+	checkAbort func() error // if not nil, an error from it aborts the walk
 
-	dataBucketValue []byte // the entry of the records in the root page
-	leafDepth       int    // their level, plus one; zero before the first
-	checksumSum     uint64 // of the records so far
+	dataBucketValue []byte // value of the data bucket's element in the root page
+	leafDepth       int    // level of the leaves plus one; 0 before the first leaf
+	checksumSum     uint64 // of the records seen so far
 	metadata        fileMetadata
 }
 
@@ -52,8 +53,9 @@ func newFileVerifier(file io.ReaderAt, m metaPage) *fileVerifier {
 	return &fileVerifier{file: file, pageCount: m.pageCount, usedPages: map[uint64]struct{}{}}
 }
 
-// verifyFile reads the whole file and checks its tree, the order of its keys and the
-// checksum of every value. It returns ErrDamaged or the error of a failed read.
+// verifyFile reads the whole file and checks its tree structure, the order of its keys and the
+// checksum of every value. It returns the sum of the record checksums. The error is [ErrDamaged] or
+// that of a failed read.
 func verifyFile(file io.ReaderAt) (sum uint64, err error) {
 	m, err := readNewestMetaPage(file)
 	if err != nil {
@@ -64,7 +66,7 @@ func verifyFile(file io.ReaderAt) (sum uint64, err error) {
 	return v.checksumSum, err
 }
 
-// verifyTree checks both tables, and that the records are those that were written.
+// verifyTree checks both buckets, and checks that the records add up to the stored checksum sum.
 func (v *fileVerifier) verifyTree(m metaPage) error {
 	if err := v.verifyTopLevel(m); err != nil {
 		return err
@@ -78,7 +80,7 @@ func (v *fileVerifier) verifyTree(m metaPage) error {
 	return nil
 }
 
-// verifyTopLevel checks all but the records.
+// verifyTopLevel checks everything except the contents of the data bucket.
 func (v *fileVerifier) verifyTopLevel(m metaPage) error {
 	if m.freeListID != noFreeListPage {
 		if err := v.verifyFreeList(m.freeListID); err != nil {
@@ -88,7 +90,8 @@ func (v *fileVerifier) verifyTopLevel(m metaPage) error {
 	return v.verifyPage(m.rootID, keyBounds{}, 0, v.verifyRootElement)
 }
 
-// verifyFreeList reads the list of free pages. That none of them is in use shows as the others are loaded.
+// verifyFreeList reads and checks the free page list. markUsed later checks that none of the listed
+// pages is in use.
 func (v *fileVerifier) verifyFreeList(id uint64) error {
 	b, err := readPageWithOverflow(v.file, id, v.pageCount, min(v.pageCount/(pageSize/8)+1, maxFreeListPages))
 	if err != nil {
@@ -109,14 +112,15 @@ func damageErrorf(format string, args ...any) error {
 	return fmt.Errorf("%w: "+format, append([]any{ErrDamaged}, args...)...)
 }
 
-// metaPage tells the root page, the list of free pages and the first page not in use, as of a transaction.
+// metaPage is a parsed bbolt meta page. It gives the root page, the free list page and the first
+// unused page as of one transaction.
 type metaPage struct {
 	rootID, freeListID, pageCount, txID uint64
 	rootChecksum                        uint64 // see lazyopen.go
-	previousRootID                      uint64 // the root of the other meta page
+	previousRootID                      uint64 // root page of the other meta page
 }
 
-// parseMetaPage reads a meta page; false unless it is valid.
+// parseMetaPage parses a meta page. It returns false if the page is invalid.
 func parseMetaPage(page []byte) (metaPage, bool) {
 	le, m, h := binary.LittleEndian, page[pageHeaderSize:], fnv.New64a()
 	h.Write(m[:56])
@@ -124,7 +128,7 @@ func parseMetaPage(page []byte) (metaPage, bool) {
 	return metaPage{rootID: le.Uint64(m[16:]), freeListID: le.Uint64(m[32:]), pageCount: le.Uint64(m[40:]), txID: le.Uint64(m[48:]), rootChecksum: le.Uint64(page[rootChecksumOffset:])}, ok
 }
 
-// readNewestMetaPage returns the newest valid meta page, as bbolt would choose.
+// readNewestMetaPage returns the newest valid meta page, which is the one that bbolt would choose.
 func readNewestMetaPage(file io.ReaderAt) (newest metaPage, err error) {
 	found := false
 	for i := range int64(2) {
@@ -158,7 +162,8 @@ func readAt(file io.ReaderAt, b []byte, off int64) error {
 	return err
 }
 
-// readPageWithOverflow reads a page and its overflow pages, of which it may have so many.
+// readPageWithOverflow reads a page and its overflow pages. It fails if the page has more than
+// overflowLimit overflow pages, or does not lie before the page end.
 func readPageWithOverflow(file io.ReaderAt, id, end, overflowLimit uint64) ([]byte, error) {
 	if id < 2 || id >= end || id > maxPageID {
 		return nil, damageErrorf("page %d of %d", id, end)
@@ -178,17 +183,18 @@ func readPageWithOverflow(file io.ReaderAt, id, end, overflowLimit uint64) ([]by
 	return b, readAt(file, b[pageSize:], int64(id+1)*pageSize)
 }
 
-// keyBounds are the keys that a page may hold: it begins with first, and ends below high (nil: no bound).
+// keyBounds restricts the keys of a page. The page must start with the key first, and all its keys
+// must be less than high. A nil key imposes no restriction.
 type keyBounds struct{ first, high []byte }
 
 func (b keyBounds) containsPage(p treePage) bool {
 	return (b.first == nil || p.hasFirstKey(b.first)) && (b.high == nil || p.elementCount > 0 && bytes.Compare(p.keyAt(p.elementCount-1), b.high) < 0)
 }
 
-// leafCheckFunc checks one entry of a leaf.
+// leafCheckFunc checks one element of a leaf.
 type leafCheckFunc func(isBucket bool, key, value []byte) error
 
-// verifyPage checks the page id and all below it.
+// verifyPage checks the page id and all pages below it.
 func (v *fileVerifier) verifyPage(id uint64, within keyBounds, depth int, leaf leafCheckFunc) error {
 	if depth > maxTreeDepth {
 		return damageErrorf("page %d: too deep", id)
@@ -206,7 +212,8 @@ func (v *fileVerifier) verifyPage(id uint64, within keyBounds, depth int, leaf l
 	return v.verifyElements(id, b, within, depth, leaf)
 }
 
-// markUsed notes that a page and its overflow pages are in use.
+// markUsed records that a page and its overflow pages are in use. It fails if one of them is
+// already in use or is listed as free.
 func (v *fileVerifier) markUsed(id uint64, b []byte) error {
 	for p := id; p < id+uint64(len(b)/pageSize); p++ {
 		if _, twice := v.usedPages[p]; twice || v.freePages.contains(p) {
@@ -217,7 +224,8 @@ func (v *fileVerifier) markUsed(id uint64, b []byte) error {
 	return nil
 }
 
-// verifyElements checks the entries of a page, which begins at b and ends with it.
+// verifyElements checks the elements of a page, and the pages that they refer to. b must contain
+// exactly the page and its overflow pages.
 func (v *fileVerifier) verifyElements(id uint64, b []byte, within keyBounds, depth int, leaf leafCheckFunc) error {
 	p, ok := parsePage(b)
 	if p.isLeaf && v.leafDepth == 0 {
@@ -246,7 +254,8 @@ func (v *fileVerifier) verifyElements(id uint64, b []byte, within keyBounds, dep
 	return err
 }
 
-// verifyRootElement checks an entry of the root: it must be one of our two tables. That of the records is left for later.
+// verifyRootElement checks an element of the root page, which must be the meta bucket or the data
+// bucket. The contents of the data bucket are checked later.
 func (v *fileVerifier) verifyRootElement(isBucket bool, key, value []byte) error {
 	switch {
 	case isBucket && bytes.Equal(key, dataBucket):
@@ -258,7 +267,7 @@ func (v *fileVerifier) verifyRootElement(isBucket bool, key, value []byte) error
 	return damageErrorf("table %q", key)
 }
 
-// verifyBucket checks a table, by its entry in the root page.
+// verifyBucket checks the contents of a bucket, given the value of its element in the root page.
 func (v *fileVerifier) verifyBucket(bucketValue []byte, entry leafCheckFunc) error {
 	if len(bucketValue) < bucketHeaderSize {
 		return damageErrorf("a table is missing")

@@ -15,8 +15,8 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// populatedStateFile returns the bytes of a state file of a few hundred pages with branches
-// and overflow pages, and what Hash says of it.
+// populatedStateFile returns the bytes of a state file of a few hundred pages, including branch and
+// overflow pages, and the [HashState] of its records.
 func populatedStateFile(t testing.TB) ([]byte, [32]byte) {
 	t.Helper()
 	s := newTestStore(t)
@@ -43,8 +43,8 @@ func populatedStateFile(t testing.TB) ([]byte, [32]byte) {
 	return b, sum
 }
 
-// TestOpen_BitFlipsAreDetectedOrHarmless flips bits all over a file: Open says
-// ErrDamaged, or everything in it is as it was.
+// TestOpen_BitFlipsAreDetectedOrHarmless flips bits throughout a file. Open must either return
+// [ErrDamaged] or yield the original records.
 func TestOpen_BitFlipsAreDetectedOrHarmless(t *testing.T) {
 	b, want := populatedStateFile(t)
 	rnd := rand.New(rand.NewPCG(3, 4))
@@ -53,7 +53,7 @@ func TestOpen_BitFlipsAreDetectedOrHarmless(t *testing.T) {
 	for range flips {
 		at := rnd.IntN(len(b))
 		if rnd.IntN(2) == 0 {
-			at = at/pageSize*pageSize + rnd.IntN(80) // heads of pages
+			at = at/pageSize*pageSize + rnd.IntN(80) // aim at page headers
 		}
 		bit := byte(1) << rnd.IntN(8)
 		b[at] ^= bit
@@ -64,7 +64,7 @@ func TestOpen_BitFlipsAreDetectedOrHarmless(t *testing.T) {
 			found++
 		case err != nil:
 			t.Fatalf("bit %x at %d: %v", bit, at, err)
-		case sum != want && at >= 2*pageSize: // a bad meta page falls back to the flush before
+		case sum != want && at >= 2*pageSize: // a corrupt meta page falls back to the previous flush
 			t.Fatalf("bit %x at %d went unnoticed", bit, at)
 		}
 	}
@@ -73,6 +73,7 @@ func TestOpen_BitFlipsAreDetectedOrHarmless(t *testing.T) {
 	}
 }
 
+// openAndHash opens a state file with the contents b and returns the [HashState] of its records.
 func openAndHash(t testing.TB, b []byte) (sum [32]byte, err error) {
 	path := filepath.Join(t.TempDir(), "flipped.db")
 	if err := os.WriteFile(path, b, 0o600); err != nil {
@@ -108,7 +109,7 @@ func TestView_DetectsCorruptionWhileOpen(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	for at := 0; at < len(b); at++ { // in every copy of the page
+	for at := 0; at < len(b); at++ { // corrupt every copy of the page
 		if strings.HasPrefix(string(b[at:min(at+11, len(b))]), "needlevalue") {
 			if _, err := f.WriteAt([]byte{'V'}, int64(at+6)); err != nil {
 				t.Fatal(err)
@@ -159,7 +160,8 @@ func TestOpen_RejectsUnknownFormat(t *testing.T) {
 	}
 }
 
-// FuzzVerify reads files of any bytes, and good ones with some bytes changed.
+// FuzzVerify verifies files in which an arbitrary range of a valid file is overwritten with
+// arbitrary bytes.
 func FuzzVerify(f *testing.F) {
 	s := newTestStore(f)
 	for i := range uint64(3) {
@@ -177,7 +179,8 @@ func FuzzVerify(f *testing.F) {
 		b := bytes.Clone(good)
 		at %= uint32(len(b))
 		copy(b[at:], change)
-		// The sum of a meta page that was changed is made right again, or nothing else is looked at.
+		// Recompute the checksums of the meta pages. Otherwise a changed meta page would be
+		// rejected before anything else is checked.
 		for meta := range 2 {
 			m := b[meta*pageSize+pageHeaderSize:][:64]
 			h := fnv.New64a()

@@ -14,20 +14,22 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// MaxChunksInFlight is the most chunks that Build holds in memory at once.
+// MaxChunksInFlight is the maximum number of chunk buffers that Build holds in memory at once.
 const MaxChunksInFlight = 4
 
-// ErrFileTooLarge says that a file has more than MaxFileSize bytes.
+// ErrFileTooLarge is returned by Build for a file of more than MaxFileSize bytes.
 var ErrFileTooLarge = errors.New("manifest: file is too long")
 
-// Build cuts what it reads into chunks, gives each to put, and returns the
-// Content when put has returned for all of them. Up to MaxChunksInFlight calls of put run
-// at once; none runs after Build has returned. put must not keep its slice, and
-// decides how durable the Content is. Memory is MaxChunksInFlight chunks and one listing, whatever the
-// length; a file of up to MaxInlineSize bytes calls put never.
+// Build splits the data from r into chunks and passes each chunk to put. It returns the file's
+// Content after put has returned for all chunks.
 //
-// Build ends with the first error of r or put. It cannot interrupt a Read: who
-// wants that closes r when ctx ends.
+// Up to MaxChunksInFlight calls of put run concurrently, and none runs after Build has returned.
+// The put function must not retain its slice. The Content is only as durable as put makes the
+// chunks. Build holds MaxChunksInFlight chunks and one hash list in memory, regardless of the
+// file's length. It never calls put for a file of up to MaxInlineSize bytes.
+//
+// Build stops at the first error from r or put. It cannot interrupt a blocked Read, so a caller
+// that needs this must close r when ctx is done.
 func Build(ctx context.Context, r io.Reader, put func(context.Context, []byte) (chunk.Hash, error)) (Content, error) {
 	head, complete, err := readFirstBytes(r)
 	if err != nil {
@@ -51,7 +53,9 @@ func Build(ctx context.Context, r io.Reader, put func(context.Context, []byte) (
 	return c, nil
 }
 
-// readFirstBytes reads a small file whole, into a buffer that grows with it: many may come at once. Of a larger one it reads the first bytes.
+// readFirstBytes reads all of a small file, or the first bytes of a larger file. The result
+// complete reports whether reading has ended. The buffer starts small and grows with the data,
+// because many small files may arrive at once.
 func readFirstBytes(r io.Reader) (head []byte, complete bool, err error) {
 	for _, size := range [...]int{MaxInlineSize/2 + 1, MaxInlineSize*2 + 1, MaxInlineSize*6 + 1, MaxInlineSize*16 + 1} {
 		head = append(make([]byte, 0, size), head...)
@@ -63,17 +67,20 @@ func readFirstBytes(r io.Reader) (head []byte, complete bool, err error) {
 	return head, false, nil
 }
 
+// builder holds the state of one Build call for a file that is too large for readFirstBytes.
 type builder struct {
 	putChunk         func(context.Context, []byte) (chunk.Hash, error)
-	freeBuffers      chan []byte // buffers that are not in flight
-	allocatedBuffers int         // buffers altogether, at most MaxChunksInFlight
+	freeBuffers      chan []byte // buffers that are not in use
+	allocatedBuffers int         // at most MaxChunksInFlight
 
-	listChunkHashes []chunk.Hash // of the full listings
+	listChunkHashes []chunk.Hash // hashes of the hash lists stored so far
 
-	mu         sync.Mutex   // guards hashes while chunks are in flight
-	dataHashes []chunk.Hash // of the data chunks since the last listing, at most HashesPerList
+	mu         sync.Mutex   // guards dataHashes while chunks are being stored
+	dataHashes []chunk.Hash // since the last hash list; at most HashesPerList
 }
 
+// build stores all data from r. It also stores hash lists if the file has more than MaxHashes
+// chunks.
 func (b *builder) build(ctx context.Context, r io.Reader) (Content, error) {
 	var size int64
 	for {
@@ -97,8 +104,8 @@ func (b *builder) build(ctx context.Context, r io.Reader) (Content, error) {
 	}
 }
 
-// storeSection stores the data chunks of one listing, HashesPerList of them or what is
-// left, and returns how many bytes they were.
+// storeSection reads and stores the data chunks that one hash list covers: HashesPerList chunks, or
+// the rest of the file. It returns their total size in bytes and whether the file has ended.
 func (b *builder) storeSection(ctx context.Context, r io.Reader) (size int64, atEOF bool, err error) {
 	g, ctx := errgroup.WithContext(ctx)
 	for i := 0; i < HashesPerList && !atEOF && err == nil; i++ {
@@ -121,12 +128,13 @@ func (b *builder) storeSection(ctx context.Context, r io.Reader) (size int64, at
 		g.Go(func() error { return b.storeChunk(ctx, i, buf) })
 	}
 	if err != nil {
-		g.Go(func() error { return err }) // so that those in flight hear of it
+		g.Go(func() error { return err }) // cancels the calls of put that are running
 	}
 	return size, atEOF, g.Wait()
 }
 
-// acquireBuffer waits for a free buffer.
+// acquireBuffer returns a buffer for one chunk. It waits if all MaxChunksInFlight buffers are in
+// use.
 func (b *builder) acquireBuffer(ctx context.Context) ([]byte, error) {
 	if len(b.freeBuffers) == 0 && b.allocatedBuffers < MaxChunksInFlight {
 		b.allocatedBuffers++
@@ -140,6 +148,8 @@ func (b *builder) acquireBuffer(ctx context.Context) ([]byte, error) {
 	}
 }
 
+// storeChunk stores buf as the i-th chunk of the current section, records its hash and frees the
+// buffer.
 func (b *builder) storeChunk(ctx context.Context, i int, buf []byte) error {
 	h, err := b.putChunk(ctx, buf)
 	if err != nil {
@@ -152,7 +162,8 @@ func (b *builder) storeChunk(ctx context.Context, i int, buf []byte) error {
 	return nil
 }
 
-// flushHashList stores the hashes since the last listing as a listing chunk.
+// flushHashList stores the data chunk hashes collected since the previous hash list as a new hash
+// list.
 func (b *builder) flushHashList(ctx context.Context) error {
 	if len(b.dataHashes) == 0 {
 		return nil
@@ -165,7 +176,8 @@ func (b *builder) flushHashList(ctx context.Context) error {
 	return nil
 }
 
-// readUpTo fills buf as far as r goes.
+// readUpTo reads from r until buf is full or r ends, and returns the filled part of buf. Neither
+// io.EOF nor io.ErrUnexpectedEOF is reported as an error.
 func readUpTo(r io.Reader, buf []byte) ([]byte, error) {
 	for n := 0; n < len(buf); { // not io.ReadFull, whose io.ErrUnexpectedEOF could also be r's own
 		read, err := r.Read(buf[n:])

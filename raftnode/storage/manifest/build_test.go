@@ -13,7 +13,8 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// newShortReader returns b in odd pieces, as a network does.
+// newShortReader returns a reader that delivers b in short reads of an odd size, as a network
+// connection does.
 func newShortReader(b []byte) io.Reader {
 	return readerFunc(func(r *bytes.Reader) func(p []byte) (int, error) {
 		return func(p []byte) (int, error) { return r.Read(p[:min(len(p), 70_001)]) }
@@ -24,11 +25,13 @@ type readerFunc func([]byte) (int, error)
 
 func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
 
-// newZeroReader is a file of n zero bytes that costs nothing, for buffers that are zero already.
+// newZeroReader returns a cheap reader of n zero bytes. The reader does not write to the buffer
+// that it is given, so the buffer must already be zeroed.
 func newZeroReader(n int64) io.Reader {
 	return io.LimitReader(readerFunc(func(p []byte) (int, error) { return len(p), nil }), n)
 }
 
+// testFileSizes lists file sizes in bytes around the limits at which the form of a Content changes.
 var testFileSizes = []int{
 	0, 1, MaxInlineSize - 1, MaxInlineSize, MaxInlineSize + 1, chunk.MaxSize - 1, chunk.MaxSize, chunk.MaxSize + 1,
 	5*chunk.MaxSize + 17, MaxHashes * chunk.MaxSize, MaxHashes*chunk.MaxSize + 1,
@@ -55,7 +58,8 @@ func TestBuild_RoundTrip(t *testing.T) {
 	}
 }
 
-// Four buffers, the head and a listing are all that is drawn.
+// TestBuild_UsesLittleMemoryFor4GiB checks that Build allocates only four chunk buffers, the buffer
+// for the first bytes and one hash list.
 func TestBuild_UsesLittleMemoryFor4GiB(t *testing.T) {
 	const size = 4<<30 + 5
 	zero, calls := chunk.Sum(make([]byte, chunk.MaxSize)), make(chan int, 1)
@@ -157,7 +161,7 @@ func TestBuild_MultipleHashLists(t *testing.T) {
 		var lists [][]chunk.Hash
 		put := func(_ context.Context, b []byte) (chunk.Hash, error) {
 			if b[0] == 0 {
-				return chunk.Hash{1}, nil // a data chunk, unhashed to save time
+				return chunk.Hash{1}, nil // a data chunk; not hashed, to save time
 			}
 			hs, err := parseHashList(b, int64(len(b)/len(chunk.Hash{})))
 			lists = append(lists, hs)

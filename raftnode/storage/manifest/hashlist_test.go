@@ -8,7 +8,7 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// Whatever Build has put is visited, and nothing else.
+// TestWalk_VisitsEveryChunk checks that Walk visits exactly the chunks that Build has stored.
 func TestWalk_VisitsEveryChunk(t *testing.T) {
 	for _, n := range testFileSizes {
 		m := newMemChunkStore()

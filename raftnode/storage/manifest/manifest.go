@@ -1,4 +1,10 @@
-// Package manifest says which chunks, in which order, are the bytes of one file version.
+// Package manifest describes the content of one file version as an ordered list of chunks. A chunk
+// is a piece of a file that is addressed by its hash.
+//
+// A [Content] takes one of three forms, depending on the size of the file. A small file is stored
+// inline. For a medium file, the Content holds the hashes of the data chunks. For a large file, the
+// Content holds the hashes of hash lists. A hash list is a chunk that contains the hashes of data
+// chunks; error messages call it a listing.
 package manifest
 
 import (
@@ -11,36 +17,38 @@ import (
 )
 
 const (
-	// MaxInlineSize is the most bytes that ride inside the Content itself: 16 KiB.
+	// MaxInlineSize is the size of the largest file whose bytes are stored in the Content itself:
+	// 16 KiB.
 	MaxInlineSize = 16 << 10
-	// MaxHashes is the most hashes that a Content holds. A file of more chunks
-	// has its hashes in listing chunks, and the Content holds the hashes of those.
+	// MaxHashes is the maximum number of hashes in a Content. If a file has more chunks, their
+	// hashes are stored in hash lists, and the Content holds the hashes of those lists.
 	MaxHashes = 128
-	// HashesPerList is the number of hashes in a full listing chunk.
+	// HashesPerList is the number of hashes in a full hash list.
 	HashesPerList = chunk.MaxSize / len(chunk.Hash{})
-	// MaxFileSize is the size of the longest file, in bytes: 4 TiB.
+	// MaxFileSize is the size of the largest supported file in bytes: 4 TiB.
 	MaxFileSize = int64(MaxHashes) * int64(HashesPerList) * chunk.MaxSize
 )
 
-// ErrInvalidContent says that a Content cannot have been made by Build: nothing may be
-// read by it or kept for it.
+// ErrInvalidContent indicates a Content that Build cannot have produced. Callers must neither read
+// data through such a Content nor retain chunks for it.
 var ErrInvalidContent = errors.New("manifest: not a valid content")
 
-// Content is the bytes of one file version, or where to find them. The same bytes
-// always give the same Content. The zero value is the empty file.
+// Content holds the bytes of one file version, or the hashes of the chunks that contain them. The
+// same bytes always produce the same Content. The zero value is the empty file.
 type Content struct {
 	// Size is the length of the file in bytes.
 	Size int64 `cbor:"1,keyasint,omitempty"`
-	// Depth is 0 when Chunks are the file's bytes, 1 when each of Chunks is a
-	// listing: the hashes of up to HashesPerList data chunks, one after the other.
+	// Depth is 0 if Chunks refers to the file's data chunks. It is 1 if Chunks refers to hash
+	// lists, each of which is the concatenation of up to HashesPerList data chunk hashes.
 	Depth uint8 `cbor:"2,keyasint,omitempty"`
-	// Chunks are at most MaxHashes; none for a file of up to MaxInlineSize bytes.
+	// Chunks holds at most MaxHashes hashes. It is empty for a file of up to MaxInlineSize bytes.
 	Chunks []chunk.Hash `cbor:"3,keyasint,omitempty"`
-	// Inline is the whole file when it has up to MaxInlineSize bytes.
+	// Inline holds the entire file if the file has at most MaxInlineSize bytes.
 	Inline []byte `cbor:"4,keyasint,omitempty"`
 }
 
-// Validate refuses what Build cannot have made, with ErrInvalidContent. It does not look at any chunk.
+// Validate returns an error that wraps ErrInvalidContent if Build cannot have produced c. It does
+// not read any chunk.
 func (c Content) Validate() error {
 	if c.Size < 0 || c.Size > MaxFileSize {
 		return fmt.Errorf("%w: %d bytes", ErrInvalidContent, c.Size)
@@ -61,12 +69,12 @@ func (c Content) Validate() error {
 	return nil
 }
 
-// Equal reports whether both are the same bytes.
+// Equal reports whether c and d describe the same bytes.
 func (c Content) Equal(d Content) bool {
 	return c.Size == d.Size && c.Depth == d.Depth && slices.Equal(c.Chunks, d.Chunks) && bytes.Equal(c.Inline, d.Inline)
 }
 
-// dataChunkCount returns the number of chunks that hold size bytes.
+// dataChunkCount returns the number of data chunks needed to hold size bytes.
 func dataChunkCount(size int64) int64 { return ceilDiv(size, chunk.MaxSize) }
 
 func ceilDiv(a, b int64) int64 { return (a + b - 1) / b }

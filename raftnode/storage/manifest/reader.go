@@ -11,35 +11,43 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// Reader reads a file version by its Content. Once a chunk is read further than by
-// one Read, or follows the one before, the next is fetched. It holds up to two chunks and one listing in memory.
-// ReadAt is safe for concurrent use, beside Read too; Read and Seek belong to one caller at a time.
+// Reader reads the file version that a Content describes. It holds up to two data chunks and one
+// hash list in memory.
+//
+// Read prefetches the next chunk once access looks sequential: when a chunk is read a second time,
+// or right after its predecessor.
+//
+// ReadAt is safe for concurrent use, including concurrently with Read. Only one goroutine at a time
+// may call Read or Seek.
 type Reader struct {
 	content       Content
-	validationErr error // the Content is not valid
+	validationErr error // non-nil if content is invalid
 	getChunk      func(chunk.Hash) ([]byte, error)
 	cancel        context.CancelFunc
 	releaseBuffer func([]byte)
 
-	offset int64 // of the next Read
+	offset int64 // position of the next Read
 
-	mu            sync.Mutex // guards what follows
+	mu            sync.Mutex // guards closed and cachedFetches
 	closed        bool
 	cachedFetches []*chunkFetch // at most two
 	fetchGroup    sync.WaitGroup
 
-	listMu          sync.Mutex // guards what follows; held while a listing is fetched
-	cachedListIndex int        // which listing hashes are
+	listMu          sync.Mutex // guards the fields below; held while a hash list is fetched
+	cachedListIndex int        // index of cachedList in content.Chunks, or -1
 	cachedList      []chunk.Hash
 }
 
-// chunkFetch is a data chunk on its way, or here once done is closed.
+// chunkFetch is the fetch of one data chunk. The fields data and err are valid once done is closed.
 type chunkFetch struct {
 	chunkIndex int64
 	done       chan struct{}
 	data       []byte
 	err        error
-	refCount   int // its fetching, the reads that look at b, and its place in loads; guarded by Reader.mu
+	// refCount counts the references to the fetch: one for the fetching goroutine, one for each
+	// read that uses data, and one while the fetch is in Reader.cachedFetches. It is guarded by
+	// Reader.mu.
+	refCount int
 }
 
 var (
@@ -47,15 +55,20 @@ var (
 	_ io.ReaderAt       = (*Reader)(nil)
 )
 
-// Open returns a Reader of c. get returns the verified bytes of a chunk, and is
-// called by up to two goroutines at once until Close has returned; the Reader does not change
-// what it gets. A chunk that get could not return is asked for again by the next Read. Ending ctx fails
-// reads that wait. Reading an invalid Content fails with ErrInvalidContent.
+// Open returns a Reader for c.
+//
+// The get function must return the verified bytes of a chunk. Up to two goroutines call it
+// concurrently until Close has returned. The Reader does not modify the bytes that get returns. If
+// get fails for a chunk, the next Read requests the chunk again.
+//
+// Reads that are waiting for a chunk fail when ctx is done. If c is invalid, reads fail with
+// ErrInvalidContent.
 func Open(ctx context.Context, c Content, get func(context.Context, chunk.Hash) ([]byte, error)) *Reader {
 	return OpenWithRelease(ctx, c, get, func([]byte) {})
 }
 
-// OpenWithRelease is Open for a get whose buffers can serve again: releaseBuffer gets each data chunk, once, when no read looks at it any more.
+// OpenWithRelease is like Open, but supports a get function that reuses its buffers. The Reader
+// passes each data chunk to release exactly once, when no read uses the chunk any more.
 func OpenWithRelease(ctx context.Context, c Content, get func(context.Context, chunk.Hash) ([]byte, error), release func([]byte)) *Reader {
 	ctx, cancel := context.WithCancel(ctx)
 	return &Reader{
@@ -71,7 +84,7 @@ func OpenWithRelease(ctx context.Context, c Content, get func(context.Context, c
 // Size returns the length of the file in bytes.
 func (r *Reader) Size() int64 { return r.content.Size }
 
-// Close ends reads that wait and frees what is held. It returns nil always.
+// Close interrupts waiting reads and releases the cached chunks. It always returns nil.
 func (r *Reader) Close() error {
 	r.cancel()
 	r.mu.Lock()
@@ -82,14 +95,14 @@ func (r *Reader) Close() error {
 	return nil
 }
 
-// Read reads at the offset and moves it on, as io.Reader.
+// Read implements io.Reader. It reads at the current offset and advances the offset.
 func (r *Reader) Read(p []byte) (int, error) {
 	n, err := r.readPartial(p, r.offset, true)
 	r.offset += int64(n)
 	return n, err
 }
 
-// Seek sets the offset of the next Read. It may lie beyond the end.
+// Seek sets the offset of the next Read. The offset may be beyond the end of the file.
 func (r *Reader) Seek(offset int64, whence int) (int64, error) {
 	switch whence {
 	case io.SeekStart:
@@ -107,7 +120,7 @@ func (r *Reader) Seek(offset int64, whence int) (int64, error) {
 	return offset, nil
 }
 
-// ReadAt reads at off, as io.ReaderAt. It neither uses nor moves the offset of Read.
+// ReadAt implements io.ReaderAt. It neither uses nor changes the offset of Read.
 func (r *Reader) ReadAt(p []byte, off int64) (n int, err error) {
 	if off < 0 {
 		return 0, fmt.Errorf("read at %d: %w", off, fs.ErrInvalid)
@@ -120,7 +133,8 @@ func (r *Reader) ReadAt(p []byte, off int64) (n int, err error) {
 	return n, err
 }
 
-// readPartial reads from at most one chunk; ahead says to fetch the next one too.
+// readPartial reads at off from the inline data or from a single chunk. If prefetch is true, it may
+// also start fetching the next chunk.
 func (r *Reader) readPartial(p []byte, off int64, prefetch bool) (int, error) {
 	switch {
 	case r.validationErr != nil:
@@ -139,7 +153,7 @@ func (r *Reader) readPartial(p []byte, off int64, prefetch bool) (int, error) {
 	return n, nil
 }
 
-// copyFromChunk copies from the data chunk in which off lies.
+// copyFromChunk copies bytes to p from the data chunk that contains the file offset off.
 func (r *Reader) copyFromChunk(p []byte, off int64, prefetch bool) (int, error) {
 	f, err := r.acquireChunk(off/chunk.MaxSize, prefetch)
 	if err != nil {
@@ -152,8 +166,9 @@ func (r *Reader) copyFromChunk(p []byte, off int64, prefetch bool) (int, error) 
 	return copy(p, f.data[off%chunk.MaxSize:]), nil
 }
 
-// acquireChunk finds or begins the load of the i-th chunk, and of the next when ahead, and forgets others.
-// The caller leaves it.
+// acquireChunk returns the fetch of the i-th data chunk, and starts the fetch if necessary. If
+// prefetch is true and chunk i or i-1 is already cached, it also starts fetching chunk i+1. All
+// chunks other than i and i+1 are evicted from the cache. The caller must call unref on the result.
 func (r *Reader) acquireChunk(i int64, prefetch bool) (*chunkFetch, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -175,7 +190,7 @@ func (r *Reader) acquireChunk(i int64, prefetch bool) (*chunkFetch, error) {
 	return f, nil
 }
 
-// setCachedFetches has the Reader hold these loads, and no others. Callers hold mu.
+// setCachedFetches replaces the cached fetches with the given ones. The caller must hold r.mu.
 func (r *Reader) setCachedFetches(fetches []*chunkFetch) {
 	for _, f := range fetches {
 		f.refCount++
@@ -186,21 +201,22 @@ func (r *Reader) setCachedFetches(fetches []*chunkFetch) {
 	r.cachedFetches = fetches
 }
 
-// unref ends one use of a load.
+// unref drops one reference to a fetch. Dropping the last reference releases the chunk's buffer.
 func (r *Reader) unref(f *chunkFetch) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.unrefLocked(f)
 }
 
-// unrefLocked is leave for who holds mu.
+// unrefLocked is like unref, but the caller must hold r.mu.
 func (r *Reader) unrefLocked(f *chunkFetch) {
 	if f.refCount--; f.refCount == 0 && f.data != nil {
 		r.releaseBuffer(f.data)
 	}
 }
 
-// findOrStartFetch returns the load of the i-th chunk and begins it when there is none.
+// findOrStartFetch returns the cached fetch of the i-th data chunk, or starts a new fetch if there
+// is none.
 func (r *Reader) findOrStartFetch(i int64) *chunkFetch {
 	if f := r.findFetch(i); f != nil {
 		return f
@@ -214,7 +230,8 @@ func (r *Reader) findOrStartFetch(i int64) *chunkFetch {
 	return f
 }
 
-// findFetch returns the load of the i-th chunk, nil when there is none or it failed.
+// findFetch returns the cached fetch of the i-th data chunk. It returns nil if there is none or if
+// the fetch has failed.
 func (r *Reader) findFetch(i int64) *chunkFetch {
 	for _, f := range r.cachedFetches {
 		if f.chunkIndex == i && !f.hasFailed() {
@@ -233,6 +250,7 @@ func (f *chunkFetch) hasFailed() bool {
 	}
 }
 
+// loadChunk retrieves the i-th data chunk and checks that it has the expected length.
 func (r *Reader) loadChunk(i int64) ([]byte, error) {
 	h, err := r.dataChunkHash(i)
 	if err != nil {
@@ -248,7 +266,8 @@ func (r *Reader) loadChunk(i int64) ([]byte, error) {
 	return data, nil
 }
 
-// dataChunkHash returns the name of the i-th data chunk.
+// dataChunkHash returns the hash of the i-th data chunk. It fetches the chunk's hash list if
+// necessary.
 func (r *Reader) dataChunkHash(i int64) (chunk.Hash, error) {
 	if r.content.Depth == 0 {
 		return r.content.Chunks[i], nil

@@ -23,7 +23,7 @@ func TestReader_ConformsToIOInterfaces(t *testing.T) {
 		}
 		m, want := newMemChunkStore(), randomBytes(n)
 		r := Open(t.Context(), mustBuild(t, m, want), m.get)
-		if err := iotest.TestReader(r, want); err != nil { // Read, Seek and ReadAt
+		if err := iotest.TestReader(r, want); err != nil { // checks Read, Seek and ReadAt
 			t.Errorf("%d bytes: %v", n, err)
 		}
 		if r.Size() != int64(n) {
@@ -53,7 +53,8 @@ func TestReader_ConcurrentReadAt(t *testing.T) {
 	wg.Wait()
 }
 
-// Reading on fetches every chunk once and one ahead; a look at one place fetches one chunk.
+// TestReader_PrefetchesOneChunk checks that sequential reads fetch each chunk once and prefetch one
+// chunk. A single read at some offset fetches only one chunk.
 func TestReader_PrefetchesOneChunk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, want := newMemChunkStore(), randomBytes(4*chunk.MaxSize)

@@ -11,7 +11,9 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// What is given back is spoilt at once: a read that still looked at it would show.
+// TestOpenWithRelease_ReleasesEachChunkOnceAfterLastUse checks that each chunk is released exactly
+// once and is not used afterwards. The release function zeroes the buffer immediately, so a read
+// that still used the buffer would return wrong bytes.
 func TestOpenWithRelease_ReleasesEachChunkOnceAfterLastUse(t *testing.T) {
 	const chunks = 4
 	c := Content{Size: chunks * chunk.MaxSize}
@@ -43,7 +45,7 @@ func TestOpenWithRelease_ReleasesEachChunkOnceAfterLastUse(t *testing.T) {
 			}
 		})
 	}
-	for at := int64(0); at < c.Size-chunk.MaxSize; at += chunk.MaxSize / 2 { // the last one is fetched, and never read
+	for at := int64(0); at < c.Size-chunk.MaxSize; at += chunk.MaxSize / 2 { // the last chunk is only prefetched
 		checkRead(r, at)
 	}
 	wg.Wait()

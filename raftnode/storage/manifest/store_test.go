@@ -9,16 +9,16 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// memChunkStore is a chunk store in memory that counts.
+// memChunkStore is an in-memory chunk store that records its calls and can inject errors.
 type memChunkStore struct {
 	mu              sync.Mutex
 	chunks          map[chunk.Hash][]byte
 	requestedHashes []chunk.Hash
-	activePuts      int // puts at this moment
-	peakActivePuts  int // puts at one moment
+	activePuts      int // number of put calls that are running
+	peakActivePuts  int // highest value of activePuts so far
 	putErr          error
 	getErrs         map[chunk.Hash]error
-	putGate         chan struct{} // puts wait for it when set
+	putGate         chan struct{} // if non-nil, put waits for this channel
 }
 
 func newMemChunkStore() *memChunkStore {
@@ -60,7 +60,7 @@ func (m *memChunkStore) get(ctx context.Context, h chunk.Hash) ([]byte, error) {
 	return b, ctx.Err()
 }
 
-// randomBytes returns n bytes drawn from a seed; no two chunks of them are alike.
+// randomBytes returns n deterministic pseudo-random bytes in which no two chunks are equal.
 func randomBytes(n int) []byte {
 	b := make([]byte, n)
 	rand.NewChaCha8([32]byte{byte(n)}).Read(b[:min(n, chunk.MaxSize)])
@@ -73,6 +73,7 @@ func randomBytes(n int) []byte {
 	return b
 }
 
+// mustBuild builds a Content from b, stores its chunks in m and validates the result.
 func mustBuild(t *testing.T, m *memChunkStore, b []byte) Content {
 	t.Helper()
 	c, err := Build(t.Context(), newShortReader(b), m.put)

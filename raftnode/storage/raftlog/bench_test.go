@@ -9,7 +9,7 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// countingFS counts what reaches the operating system.
+// countingFS wraps the operating system's file system and counts the bytes written and the syncs.
 type countingFS struct {
 	vfs.OS
 	bytesWritten, syncCount atomic.Int64
@@ -35,8 +35,10 @@ func (f countingFile) Sync() error {
 	return f.File.Sync()
 }
 
-// BenchmarkCommit prints flushes and bytes beside the floor that a prototype without checkpoints reached: 1 flush and
-// 4.4 KB of device writes for one entry of 256 bytes, 0.32 KB in groups of 64.
+// BenchmarkCommit reports flushes per commit and bytes written per entry. For comparison it also
+// reports the lower bound that a prototype without checkpoints reached. The prototype needed one
+// flush and 4.4 KB of device writes for a single 256-byte entry, and 0.32 KB per entry in groups of
+// 64.
 func BenchmarkCommit(b *testing.B) {
 	for _, c := range []struct {
 		entriesPerCommit, shards int
@@ -70,7 +72,7 @@ func BenchmarkCommit(b *testing.B) {
 	}
 }
 
-// BenchmarkEntries reads from files what is no longer in memory.
+// BenchmarkEntries measures reading entries that are not cached from the segment files.
 func BenchmarkEntries(b *testing.B) {
 	l := mustOpen(b, Config{Dir: b.TempDir(), CacheBytes: 1})
 	stop := startLog(b, l)
@@ -86,7 +88,7 @@ func BenchmarkEntries(b *testing.B) {
 	b.ReportMetric(100, "entries/op")
 }
 
-// BenchmarkOpen recovers a log with 10,000 live entries.
+// BenchmarkOpen measures the recovery of a log with 10,000 live entries.
 func BenchmarkOpen(b *testing.B) {
 	cfg := Config{Dir: b.TempDir()}
 	l := mustOpen(b, cfg)

@@ -15,7 +15,8 @@ import (
 
 const workloadSteps = 30
 
-// seedCount returns n, or n times what REDHEN_TORTURE says.
+// seedCount returns the number of random seeds to test. It returns 1 unless long tests are enabled.
+// In long tests it returns n, multiplied by the environment variable REDHEN_TORTURE if that is set.
 func seedCount(n uint64) uint64 {
 	if !testtier.Long {
 		return 1
@@ -26,7 +27,7 @@ func seedCount(n uint64) uint64 {
 	return n
 }
 
-// faultStride is from one operation at which a fault happens to the next.
+// faultStride returns the number of disk operations from one fault injection point to the next.
 func faultStride() int {
 	if !testtier.Long {
 		return 7
@@ -34,8 +35,9 @@ func faultStride() int {
 	return 1
 }
 
-// runWorkload opens the log and works until something fails; nil after all steps.
-// It returns what the log must say afterwards, and the other thing it may say.
+// runWorkload opens the log on d and runs random writes until one fails or all steps have
+// completed. If check is true, it first compares the opened log with want. The returned workload
+// holds the two states that recovery may produce: without and with the last batch.
 func runWorkload(d *vfstest.Disk, seed uint64, want logModel, check bool) (*randomWorkload, error) {
 	w := newRandomWorkload(seed, nil, want)
 	w.pendingModel, w.useOversizedEntries = want, seed%2 == 0
@@ -57,7 +59,8 @@ func runWorkload(d *vfstest.Disk, seed uint64, want logModel, check bool) (*rand
 	return w, nil
 }
 
-// checkRecovery opens the log after a crash and says which of the two it has kept.
+// checkRecovery opens the log after a crash and checks that it matches one of the two states that w
+// allows. It returns a model of the recovered state.
 func checkRecovery(t *testing.T, d *vfstest.Disk, w *randomWorkload) logModel {
 	t.Helper()
 	l, err := Open(testConfig(d))
@@ -71,6 +74,8 @@ func checkRecovery(t *testing.T, d *vfstest.Disk, w *randomWorkload) logModel {
 	return modelFromLog(t, l)
 }
 
+// countDiskOperations returns the number of disk operations in a fault-free run of the workload for
+// seed.
 func countDiskOperations(t *testing.T, seed uint64) int {
 	d := vfstest.New(seed)
 	w, err := runWorkload(d, seed, logModel{}, true)
@@ -79,8 +84,9 @@ func countDiskOperations(t *testing.T, seed uint64) int {
 	return d.OperationCount()
 }
 
-// TestLog_SurvivesPowerCutAtEveryOperation cuts the power at every operation of a life, then at an operation of the
-// recovery, then of the life after that, and looks each time for what was acknowledged.
+// TestLog_SurvivesPowerCutAtEveryOperation cuts the power at every disk operation of a workload. It
+// then cuts the power during the recovery, and again during the following workload. Each time it
+// checks that all acknowledged writes have survived.
 func TestLog_SurvivesPowerCutAtEveryOperation(t *testing.T) {
 	for seed := range seedCount(2) {
 		total := countDiskOperations(t, seed)
@@ -96,7 +102,7 @@ func TestLog_SurvivesPowerCutAtEveryOperation(t *testing.T) {
 						t.Fatal(err)
 					}
 					d.Restart()
-					d.CutPowerAt(1 + (n+round*round)%5) // during the recovery
+					d.CutPowerAt(1 + (n+round*round)%5) // cuts the power during recovery
 					if _, err := Open(testConfig(d)); err != nil && !errors.Is(err, vfstest.ErrPowerCut) {
 						t.Fatal(err)
 					}
@@ -109,9 +115,10 @@ func TestLog_SurvivesPowerCutAtEveryOperation(t *testing.T) {
 	}
 }
 
-// TestLog_SurvivesIOErrorAtEveryOperation lets every operation fail once, goes on as a restarted program
-// does, which still reads what the kernel shows, and then cuts the power: nothing that was
-// acknowledged by either may be lost, and the disk must not be tried again after a failure.
+// TestLog_SurvivesIOErrorAtEveryOperation makes each disk operation fail in turn. It then continues
+// as a restarted process would, which still reads unsynced data from the kernel's cache, and
+// finally cuts the power. No write that either process acknowledged may be lost, and the log must
+// not retry the disk after a failure.
 func TestLog_SurvivesIOErrorAtEveryOperation(t *testing.T) {
 	for _, failure := range []error{syscall.ENOSPC, syscall.EIO} {
 		for seed := range seedCount(1) {
@@ -129,7 +136,7 @@ func TestLog_SurvivesIOErrorAtEveryOperation(t *testing.T) {
 					}
 					want := checkRecovery(t, d, w)
 					if n%3 == 0 {
-						d.Restart() // at once: what recovery showed must stay
+						d.Restart() // cut the power at once; the recovered state must survive
 						want = checkRecovery(t, d, &randomWorkload{ackedModel: want, pendingModel: want})
 					}
 					w, err = runWorkload(d, seed+9, want, true)
@@ -142,9 +149,10 @@ func TestLog_SurvivesIOErrorAtEveryOperation(t *testing.T) {
 	}
 }
 
-// TestLog_SurvivesFullDisk fills the disk so that no file can grow, at sizes from nothing to plenty.
+// TestLog_SurvivesFullDisk runs the workload on disks whose capacity ranges from nothing to plenty,
+// so that files fail to grow at different points.
 func TestLog_SurvivesFullDisk(t *testing.T) {
-	const seed = 2 // with batches that are larger than a segment
+	const seed = 2 // an even seed produces batches larger than a segment
 	d := vfstest.New(seed)
 	w, err := runWorkload(d, seed, logModel{}, true)
 	must(t, err)
@@ -172,14 +180,14 @@ func TestLog_SurvivesFullDisk(t *testing.T) {
 	}
 }
 
-// TestOpen_SucceedsRepeatedlyOnFullDisk guards that a box on a full disk can restart for ever:
-// recovery takes turns among the files it has.
+// TestOpen_SucceedsRepeatedlyOnFullDisk checks that a box with a full disk can restart any number
+// of times, because recovery alternates between the existing files.
 func TestOpen_SucceedsRepeatedlyOnFullDisk(t *testing.T) {
 	d := vfstest.New(1)
 	w, err := runWorkload(d, 1, logModel{}, true)
 	must(t, err)
 	for _, id := range w.log.Shards() {
-		must(t, w.log.Compact(id, w.ackedModel[id].lastIndex())) // so that everything can be carried
+		must(t, w.log.Compact(id, w.ackedModel[id].lastIndex())) // so that all entries can be carried forward
 	}
 	must(t, w.log.rotate(logPosition{w.log.activeSegment.seq, w.log.activeSegment.endOffset}))
 	must(t, w.log.Close())

@@ -11,8 +11,9 @@ import (
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
-// TestLog_SurvivesKillAtEveryOperation kills the program, not the power, at every operation. What the next one reads was perhaps never synced;
-// what it has shown must survive a power cut at any time after.
+// TestLog_SurvivesKillAtEveryOperation kills the process at every disk operation, without cutting
+// the power. The next process may read data that was never synced. The state that it recovers must
+// survive any later power cut.
 func TestLog_SurvivesKillAtEveryOperation(t *testing.T) {
 	for seed := range seedCount(1) {
 		total := countDiskOperations(t, seed)
@@ -33,8 +34,9 @@ func TestLog_SurvivesKillAtEveryOperation(t *testing.T) {
 	}
 }
 
-// TestOpen_SurvivesPowerCutAfterIOError lets each operation fail, then cuts the power at each of the first
-// operations of the recovery that follows: it must not write over what it may still need.
+// TestOpen_SurvivesPowerCutAfterIOError makes each disk operation fail in turn, and then cuts the
+// power at each of the first operations of the following recovery. Recovery must not overwrite data
+// that it may still need.
 func TestOpen_SurvivesPowerCutAfterIOError(t *testing.T) {
 	for seed := range seedCount(1) {
 		total := countDiskOperations(t, seed)
@@ -44,7 +46,7 @@ func TestOpen_SurvivesPowerCutAfterIOError(t *testing.T) {
 				d.FailAt(n, os.ErrInvalid)
 				w, err := runWorkload(d, seed, logModel{}, true)
 				if err == nil {
-					break // nothing of it was needed
+					break // the log did not depend on the failed operation
 				}
 				d.CutPowerAt(cut)
 				if l, err := Open(testConfig(d)); err == nil {
@@ -57,15 +59,16 @@ func TestOpen_SurvivesPowerCutAfterIOError(t *testing.T) {
 	}
 }
 
-// batchRange is a stretch of a file and what its damage must be called.
+// batchRange is the byte range of one batch in a segment file. Corruption in the range must be
+// reported as ErrDamaged, unless isTail is set.
 type batchRange struct {
 	file                   string
 	segmentSeq             uint64
 	startOffset, endOffset int64
-	isTail                 bool // the last batch, of which nobody knows that it was synced
+	isTail                 bool // the last batch, which no header records as synced
 }
 
-// neededBatchRanges returns every byte that the log on the disk needs.
+// neededBatchRanges returns the byte ranges of all batches that the log on d needs for recovery.
 func neededBatchRanges(t *testing.T, d *vfstest.Disk) []batchRange {
 	t.Helper()
 	l, err := Open(testConfig(d.Clone(1)))
@@ -89,8 +92,9 @@ func neededBatchRanges(t *testing.T, d *vfstest.Disk) []batchRange {
 	return ranges
 }
 
-// newMultiSegmentDisk returns a disk with a log of several needed segments, and what it must say.
-// Without a clean end the last batch is stated by nobody.
+// newMultiSegmentDisk returns a disk that holds an intact log with several needed segments, and the
+// workload with the log's expected state. If clean is false, the log has no sync marker, so no
+// header records the last batch as synced.
 func newMultiSegmentDisk(t *testing.T, seed uint64, clean bool) (*vfstest.Disk, *randomWorkload) {
 	t.Helper()
 	d := vfstest.New(seed)
@@ -110,8 +114,9 @@ func newMultiSegmentDisk(t *testing.T, seed uint64, clean bool) (*vfstest.Disk, 
 	return d, w
 }
 
-// TestOpen_DetectsBitFlipsInNeededBatches inverts bits everywhere: in what is needed it is damage, except in the very last
-// batch, and whatever Open accepts has all that was acknowledged before that batch.
+// TestOpen_DetectsBitFlipsInNeededBatches flips bits throughout the batches that the log needs.
+// Open must report each flip as damage, except in the very last batch. A log that Open accepts must
+// contain everything that was acknowledged before that batch.
 func TestOpen_DetectsBitFlipsInNeededBatches(t *testing.T) {
 	for _, clean := range []bool{true, false} {
 		d, w := newMultiSegmentDisk(t, 3, clean)
@@ -140,7 +145,8 @@ func TestOpen_DetectsBitFlipsInNeededBatches(t *testing.T) {
 	}
 }
 
-// TestOpen_IgnoresBitFlipsInUnusedSpace inverts bits of everything that is not needed: nobody may notice.
+// TestOpen_IgnoresBitFlipsInUnusedSpace flips bits outside the batches that the log needs. Open
+// must succeed and recover the same state.
 func TestOpen_IgnoresBitFlipsInUnusedSpace(t *testing.T) {
 	d, w := newMultiSegmentDisk(t, 3, false)
 	ranges := neededBatchRanges(t, d)
@@ -165,10 +171,11 @@ func TestOpen_IgnoresBitFlipsInUnusedSpace(t *testing.T) {
 	}
 }
 
-// TestOpen_DetectsMissingOrZeroedSegment removes, empties and exchanges each file that is needed.
+// TestOpen_DetectsMissingOrZeroedSegment removes each needed segment file, or zeroes its first or
+// second page, and checks that Open reports the damage.
 func TestOpen_DetectsMissingOrZeroedSegment(t *testing.T) {
 	d, w := newMultiSegmentDisk(t, 3, true)
-	newest := w.log.maxSegmentSeq // nothing can state it when its file is gone
+	newest := w.log.maxSegmentSeq // removing this segment also removes all evidence of it
 	seen := map[string]bool{}
 	for _, p := range neededBatchRanges(t, d) {
 		if seen[p.file] {
@@ -197,7 +204,8 @@ func TestOpen_DetectsMissingOrZeroedSegment(t *testing.T) {
 	}
 }
 
-// TestOpen_ReportsOnlyAffectedShards guards that the damage of an old segment does not take shards along that have nothing there.
+// TestOpen_ReportsOnlyAffectedShards checks that corruption in an older segment is not attributed
+// to shards that have no entries there.
 func TestOpen_ReportsOnlyAffectedShards(t *testing.T) {
 	d := vfstest.New(1)
 	l := mustOpen(t, testConfig(d))
@@ -216,8 +224,9 @@ func TestOpen_ReportsOnlyAffectedShards(t *testing.T) {
 	}
 }
 
-// TestOpen_CorruptCheckpointAffectsAllShards guards that a newest segment without checkpoint is
-// damage, and not taken for a younger log that ends earlier.
+// TestOpen_CorruptCheckpointAffectsAllShards checks that a corrupt checkpoint in the newest segment
+// is reported as damage that may affect any shard. It must not be mistaken for a log that simply
+// ends earlier.
 func TestOpen_CorruptCheckpointAffectsAllShards(t *testing.T) {
 	d, w := newMultiSegmentDisk(t, 3, false)
 	must(t, d.FlipBit("state/raftlog/"+neededBatchRanges(t, d)[len(neededBatchRanges(t, d))-1].file, 70, 1))
@@ -228,7 +237,8 @@ func TestOpen_CorruptCheckpointAffectsAllShards(t *testing.T) {
 	}
 }
 
-// TestStorage_DetectsCorruptionAfterOpen guards that an entry is verified each time it is read from a file.
+// TestStorage_DetectsCorruptionAfterOpen checks that an entry is verified each time it is read from
+// a file.
 func TestStorage_DetectsCorruptionAfterOpen(t *testing.T) {
 	d := vfstest.New(1)
 	l := mustOpen(t, testConfig(d))

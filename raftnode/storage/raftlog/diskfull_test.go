@@ -14,8 +14,8 @@ import (
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
-// writeUntilDiskFull submits writes that are never compacted until one waits for room, and
-// returns how many there are, with a channel that gets the answers.
+// writeUntilDiskFull submits writes, without compacting, until a write has to wait for free space.
+// It returns the number of writes submitted and the channel that receives their results.
 func writeUntilDiskFull(t *testing.T, l *Log, size int) (n uint64, results chan error) {
 	t.Helper()
 	results = make(chan error, 1000)
@@ -31,11 +31,11 @@ func writeUntilDiskFull(t *testing.T, l *Log, size int) (n uint64, results chan 
 	return 0, nil
 }
 
-// TestLog_WaitsForFreeSpace guards that a log without room for a segment touches nothing, says
-// so, answers nobody, and goes on by itself; and that a crash meanwhile loses nothing
-// that was answered.
+// TestLog_WaitsForFreeSpace checks that a log without space for a new segment changes nothing,
+// reports the full disk and leaves the write pending. The log must continue by itself once there is
+// space, and no acknowledged write may be missing after a restart.
 func TestLog_WaitsForFreeSpace(t *testing.T) {
-	for _, size := range []int{300, 10 * pageSize} { // one larger than a segment, too
+	for _, size := range []int{300, 10 * pageSize} { // the second size is larger than a segment
 		synctest.Test(t, func(t *testing.T) {
 			d := vfstest.New(1)
 			cfg := testConfig(d)
@@ -73,8 +73,8 @@ func TestLog_WaitsForFreeSpace(t *testing.T) {
 	}
 }
 
-// TestLog_StopsAndReopensWhileDiskIsFull guards that a box can be stopped, and loses its power,
-// while its log waits.
+// TestLog_StopsAndReopensWhileDiskIsFull checks that the log can be reopened after the box is
+// stopped, or loses power, while a write waits for free space.
 func TestLog_StopsAndReopensWhileDiskIsFull(t *testing.T) {
 	for _, crash := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -105,13 +105,14 @@ func TestLog_StopsAndReopensWhileDiskIsFull(t *testing.T) {
 	}
 }
 
-// TestLog_SkipsSegmentCreationWithoutFreeSpace guards that where there is known to be no room, none is taken
-// from others for a moment.
+// TestLog_SkipsSegmentCreationWithoutFreeSpace checks that the log does not try to create a segment
+// while the disk is known to be too full. An attempt would briefly take the remaining space from
+// other users of the disk.
 func TestLog_SkipsSegmentCreationWithoutFreeSpace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := vfstest.New(1)
 		cfg := testConfig(d)
-		var free atomic.Int64 // negative: not known
+		var free atomic.Int64 // a negative value means that the free space is unknown
 		free.Store(1 << 20)
 		cfg.FreeSpace = func() (int64, error) {
 			if free.Load() < 0 {
@@ -130,7 +131,7 @@ func TestLog_SkipsSegmentCreationWithoutFreeSpace(t *testing.T) {
 		if d.OperationCount() != before {
 			t.Errorf("%d operations on a full disk", d.OperationCount()-before)
 		}
-		free.Store(-1) // then trying tells
+		free.Store(-1) // with unknown free space, the log tries to create the segment
 		time.Sleep(2 * diskFullRetryInterval)
 		must(t, <-results)
 		cancel()

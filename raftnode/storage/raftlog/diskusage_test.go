@@ -7,8 +7,9 @@ import (
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
-// TestLog_BoundsCheckpointAndDiskUsage guards the invariant of the package comment: a shard that never compacts
-// blows neither the checkpoint up nor the disk nor the bytes written.
+// TestLog_BoundsCheckpointAndDiskUsage checks the bounds given in the package comment. Even with a
+// shard that never compacts, the checkpoint size, the number of files and the bytes written stay
+// within their limits.
 func TestLog_BoundsCheckpointAndDiskUsage(t *testing.T) {
 	for name, uncompactedEvery := range map[string]int{
 		"never compacts, rarely writes": 40, "never compacts, writes a lot": 2, "all compact": 0,
@@ -17,6 +18,8 @@ func TestLog_BoundsCheckpointAndDiskUsage(t *testing.T) {
 	}
 }
 
+// checkUsageBounds runs a workload in which one of every uncompactedEvery writes goes to a shard
+// that never compacts. If uncompactedEvery is 0, all shards compact.
 func checkUsageBounds(t *testing.T, uncompactedEvery int) {
 	d := vfstest.New(1)
 	cfg := testConfig(d)
@@ -63,7 +66,8 @@ func checkUsageBounds(t *testing.T, uncompactedEvery int) {
 	must(t, modelFromLog(t, l).checkMatches(l))
 }
 
-// TestLog_ReleasesDiskSpaceAfterCompaction guards that room taken by a long tail is given back.
+// TestLog_ReleasesDiskSpaceAfterCompaction checks that the disk space taken by a long run of
+// entries is released after they are compacted.
 func TestLog_ReleasesDiskSpaceAfterCompaction(t *testing.T) {
 	d := vfstest.New(1)
 	l := mustOpen(t, testConfig(d))

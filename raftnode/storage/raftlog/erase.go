@@ -9,11 +9,12 @@ import (
 	"slices"
 )
 
-// eraseBlockSize is how many bytes are overwritten between two looks at the queue of writes.
+// eraseBlockSize is the number of bytes that are overwritten between two checks of the write queue.
 const eraseBlockSize = 1 << 20
 
-// Erase overwrites all entries that were compacted before the call, so that the files no longer
-// contain them. Writes go on meanwhile. It needs Run.
+// Erase overwrites all entries that were compacted before the call, so that the segment files no
+// longer contain them. Writes continue while Erase is in progress. Erase requires that Run is
+// running.
 func (l *Log) Erase(ctx context.Context) error {
 	done := make(chan error, 1)
 	select {
@@ -29,9 +30,11 @@ func (l *Log) Erase(ctx context.Context) error {
 	}
 }
 
-// eraseSegments overwrites each segment that exists now. One that is in use first has its live entries
-// carried into a segment that was overwritten before. It returns the errors that stop the log;
-// the caller of Erase is also told of a lack of room.
+// eraseSegments overwrites every segment that exists at the time of the call. If a segment is in
+// use, its live entries are first carried forward into a segment that has already been overwritten.
+//
+// The method returns only errors that must stop the log. The result that it sends on done, for the
+// caller of Erase, also includes a full disk.
 func (l *Log) eraseSegments(ctx context.Context, done chan<- error) (err error) {
 	defer func() {
 		done <- cmp.Or(err, ctx.Err())
@@ -41,7 +44,7 @@ func (l *Log) eraseSegments(ctx context.Context, done chan<- error) (err error) 
 	}()
 	remaining := slices.Collect(l.allSegments())
 	for ctx.Err() == nil {
-		existing := slices.Collect(l.allSegments()) // a rotation removes spares that are too many
+		existing := slices.Collect(l.allSegments()) // a rotation removes excess spare segments
 		if remaining = slices.DeleteFunc(remaining, func(s *segment) bool { return !slices.Contains(existing, s) }); len(remaining) == 0 {
 			break
 		}
@@ -63,8 +66,9 @@ func (l *Log) eraseSegments(ctx context.Context, done chan<- error) (err error) 
 	return nil
 }
 
-// evictSegment makes a segment a spare. The new checkpoint is then stated as synced: without the older
-// segments, damage to it must not look like a torn tail.
+// evictSegment turns s into a spare segment by rotating the log. It then writes a sync marker for
+// the new checkpoint. The older segments are about to be overwritten, so corruption of that
+// checkpoint must not be mistaken for a torn tail.
 func (l *Log) evictSegment(s *segment) error {
 	l.evictingSegment = s
 	defer func() { l.evictingSegment = nil }()
@@ -75,8 +79,9 @@ func (l *Log) evictSegment(s *segment) error {
 	return l.writeSyncMarker()
 }
 
-// zeroSegment fills a spare segment with zeros, and reports false if it went back into use meanwhile.
-// It writes only where there is something else, to spare the card.
+// zeroSegment fills a spare segment with zeros. It returns false if the segment was reused or
+// removed in the meantime, or if ctx is done. To reduce wear on the SD card, it skips blocks that
+// already contain only zeros.
 func (l *Log) zeroSegment(ctx context.Context, s *segment) (complete bool, _ error) {
 	zeros, read := make([]byte, eraseBlockSize), make([]byte, eraseBlockSize)
 	seq := s.seq

@@ -11,6 +11,7 @@ import (
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
+// logFilesContain reports whether any file in the log's directory contains text.
 func logFilesContain(t *testing.T, d *vfstest.Disk, text []byte) bool {
 	t.Helper()
 	dir := testConfig(d).Dir
@@ -32,7 +33,7 @@ func TestErase_OverwritesCompactedEntries(t *testing.T) {
 	d := vfstest.New(1)
 	l := mustOpen(t, testConfig(d))
 	stop := startLog(t, l)
-	written := makeEntries(1, 40, 7, 1500) // several segments
+	written := makeEntries(1, 40, 7, 1500) // enough to fill several segments
 	for i := range written {
 		must(t, submitAndWait(l, Write{Shard: 2, Entries: written[i : i+1], HardState: makeHardState(7, 1, uint64(i+1))}))
 	}

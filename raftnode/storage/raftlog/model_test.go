@@ -14,7 +14,7 @@ import (
 	"redhen/provision/ident"
 )
 
-// logModel is what a log has to say, in the simplest words.
+// logModel is a simple in-memory reference model of the state that a log must have.
 type logModel map[ident.ShardID]*shardModel
 
 type shardModel struct {
@@ -64,8 +64,9 @@ func (m logModel) applyWrites(ws []Write) {
 	}
 }
 
-// checkMatches says how the log differs; nil when it says what it must. After a restart the first index and
-// the commit index may be older than they were, nothing else.
+// checkMatches returns an error that describes how l differs from the model, or nil if it matches.
+// The first index and the commit index may be lower than in the model, because a restart can revert
+// them. Nothing else may differ.
 func (m logModel) checkMatches(l *Log) error {
 	if got, want := l.Shards(), slices.Sorted(maps.Keys(m)); !slices.Equal(got, want) {
 		return fmt.Errorf("shards %v, want %v", got, want)
@@ -97,7 +98,7 @@ func (m logModel) checkMatches(l *Log) error {
 	return nil
 }
 
-// modelFromLog is the model of what a log says.
+// modelFromLog returns a model of the current state of l.
 func modelFromLog(t testing.TB, l *Log) logModel {
 	t.Helper()
 	m := logModel{}
@@ -108,20 +109,21 @@ func modelFromLog(t testing.TB, l *Log) logModel {
 	return m
 }
 
-// randomWorkload draws writes that a raft group could ask for, and does them on log and model.
+// randomWorkload generates random writes that a Raft group could issue, and applies them to both
+// the log and the model.
 type randomWorkload struct {
 	rng                 *rand.Rand
 	log                 *Log
 	ackedModel          logModel
-	pendingModel        logModel // what the log says if the failing commit took place
-	useOversizedEntries bool     // now and then an entry larger than a segment
+	pendingModel        logModel // expected state if the failed batch reached the disk
+	useOversizedEntries bool     // occasionally write an entry larger than a segment
 }
 
 func newRandomWorkload(seed uint64, l *Log, m logModel) *randomWorkload {
 	return &randomWorkload{rng: rand.New(rand.NewPCG(seed, 2)), log: l, ackedModel: m}
 }
 
-// commitRandomBatch does one batch of one to three writes, then perhaps compacts.
+// commitRandomBatch commits one batch of one to three writes, and then sometimes compacts a shard.
 func (w *randomWorkload) commitRandomBatch() error {
 	w.pendingModel = w.ackedModel.clone()
 	var ws []Write
@@ -146,7 +148,7 @@ func (w *randomWorkload) commitRandomBatch() error {
 }
 
 func (w *randomWorkload) maybeCompact() error {
-	id := ident.ShardID(2 + w.rng.IntN(4)) // never shard 1
+	id := ident.ShardID(2 + w.rng.IntN(4)) // shard 1 is never compacted
 	s := w.ackedModel[id]
 	if s == nil || w.rng.IntN(3) > 0 || s.hardState.commit <= s.baseIndex {
 		return nil
@@ -157,7 +159,8 @@ func (w *randomWorkload) maybeCompact() error {
 	return w.log.Compact(id, i)
 }
 
-// randomWrite draws a write to shards 1–5. Shard 1 is small and never compacted.
+// randomWrite returns a random write to one of the shards 1 to 5. Shard 1 has small entries and is
+// never compacted.
 func (w *randomWorkload) randomWrite(m logModel) Write {
 	x := Write{Shard: ident.ShardID(1 + w.rng.IntN(5))}
 	s := m[x.Shard]
@@ -176,7 +179,7 @@ func (w *randomWorkload) randomWrite(m logModel) Write {
 		x.HardState = makeHardState(term, s.hardState.vote, max(s.hardState.commit, s.baseIndex)+w.rng.Uint64N(1+s.lastIndex()-max(s.hardState.commit, s.baseIndex)))
 	case k < 11:
 		x.HardState = makeHardState(term+1, w.rng.Uint64N(3), s.hardState.commit)
-	case k < 15: // replaces the suffix that is not committed
+	case k < 15: // replaces uncommitted entries at the end of the log
 		low := max(s.hardState.commit, s.baseIndex) + 1
 		x.Entries = makeEntries(low+w.rng.Uint64N(1+s.lastIndex()+1-low), 1+w.rng.Uint64N(3), term+1, w.rng.IntN(200))
 		x.HardState = makeHardState(term+1, 0, s.hardState.commit)

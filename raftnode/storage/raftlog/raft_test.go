@@ -19,7 +19,7 @@ import (
 
 const testShard ident.ShardID = 5
 
-// testRaftNode is one raft node with asynchronous storage writes over a log of its own.
+// testRaftNode is one Raft node that has its own log and uses asynchronous storage writes.
 type testRaftNode struct {
 	t               *testing.T
 	id              uint64
@@ -27,10 +27,11 @@ type testRaftNode struct {
 	log             *Log
 	rawNode         *raft.RawNode
 	cluster         *testCluster
-	appliedCommands [][]byte // what the state machine got, kept over crashes as a durable one would be
+	appliedCommands [][]byte // appliedCommands commands; they survive crashes, as in a durable state machine
 	appliedIndex    uint64
 }
 
+// testCluster is a simulated Raft cluster whose network can reorder and drop messages.
 type testCluster struct {
 	rng          *rand.Rand
 	nodes        []*testRaftNode
@@ -53,14 +54,15 @@ func (m *testRaftNode) start() {
 	m.rawNode = raw
 }
 
-// crashAndRestart loses the power, then starts again.
+// crashAndRestart cuts the node's power and starts the node again.
 func (m *testRaftNode) crashAndRestart() {
 	m.disk.Restart()
 	m.log.Close()
 	m.start()
 }
 
-// processReady handles all that raft wants. The power may fail in any write.
+// processReady processes all pending Ready messages of the node. The power may fail during any
+// write.
 func (m *testRaftNode) processReady() {
 	for m.rawNode.HasReady() {
 		for _, msg := range m.rawNode.Ready().Messages {
@@ -79,6 +81,8 @@ func (m *testRaftNode) processReady() {
 	}
 }
 
+// handleAppend writes the entries and hard state in msg to the log and delivers the responses. It
+// returns false if the write fails.
 func (m *testRaftNode) handleAppend(msg *raftpb.Message) bool {
 	w := Write{Shard: testShard, Entries: msg.GetEntries()}
 	if msg.Term != nil || msg.Vote != nil || msg.Commit != nil {
@@ -106,7 +110,7 @@ func (m *testRaftNode) handleApply(msg *raftpb.Message) {
 	m.deliverResponses(msg.GetResponses())
 	slowest := slices.MinFunc(m.cluster.nodes, func(a, b *testRaftNode) int { return int(a.appliedIndex) - int(b.appliedIndex) }).appliedIndex
 	if slowest > 8 && m.cluster.rng.IntN(4) == 0 {
-		must(m.t, m.log.Compact(testShard, slowest-4)) // nobody needs a snapshot
+		must(m.t, m.log.Compact(testShard, slowest-4)) // keeps enough entries that no node needs a snapshot
 	}
 }
 
@@ -120,11 +124,12 @@ func (m *testRaftNode) deliverResponses(responses []*raftpb.Message) {
 	}
 }
 
-// TestLog_RaftClusterSurvivesPowerCuts lets real raft nodes lose their power at any operation of their logs and their messages at
-// random: all apply the same, and nothing that anybody applied is ever taken back.
+// TestLog_RaftClusterSurvivesPowerCuts runs real Raft nodes that lose power at arbitrary log
+// operations and lose messages at random. All nodes must apply the same entries, and no applied
+// entry may ever be reverted.
 func TestLog_RaftClusterSurvivesPowerCuts(t *testing.T) {
 	for seed := range seedCount(4) {
-		cryptotest.SetGlobalRandom(t, seed) // raft draws its timeouts
+		cryptotest.SetGlobalRandom(t, seed) // Raft randomizes its election timeouts
 		cluster := &testCluster{rng: rand.New(rand.NewPCG(seed, 3))}
 		for id := range uint64(3) {
 			m := &testRaftNode{t: t, id: id + 1, disk: vfstest.New(seed*3 + id), cluster: cluster}
@@ -151,13 +156,15 @@ func TestLog_RaftClusterSurvivesPowerCuts(t *testing.T) {
 	}
 }
 
+// runRandomStep performs a random action on a random node and delivers a few messages. Proposals,
+// crashes and message loss occur only if withFaults is true.
 func (n *testCluster) runRandomStep(withFaults bool) {
 	m := n.nodes[n.rng.IntN(3)]
 	switch k := n.rng.IntN(100); {
 	case k < 30:
 		m.rawNode.Tick()
 	case k < 60 && withFaults:
-		_ = m.rawNode.Propose(slices.Repeat([]byte{byte(n.rng.Uint32())}, 1+n.rng.IntN(300))) // refused without a leader
+		_ = m.rawNode.Propose(slices.Repeat([]byte{byte(n.rng.Uint32())}, 1+n.rng.IntN(300))) // fails if there is no leader
 	case k < 61 && withFaults:
 		m.disk.CutPowerAt(1 + n.rng.IntN(6))
 	case k < 62 && withFaults:
@@ -169,7 +176,8 @@ func (n *testCluster) runRandomStep(withFaults bool) {
 	}
 }
 
-// deliverRandomMessage delivers one message, any one.
+// deliverRandomMessage delivers one randomly chosen queued message. If withFaults is true, it
+// sometimes drops the message instead.
 func (n *testCluster) deliverRandomMessage(withFaults bool) {
 	if len(n.messageQueue) == 0 {
 		return
@@ -181,6 +189,6 @@ func (n *testCluster) deliverRandomMessage(withFaults bool) {
 		return
 	}
 	to := n.nodes[msg.GetTo()-1]
-	_ = to.rawNode.Step(proto.Clone(msg).(*raftpb.Message)) // a message from the past may be refused
+	_ = to.rawNode.Step(proto.Clone(msg).(*raftpb.Message)) // Raft may reject a stale message
 	to.processReady()
 }

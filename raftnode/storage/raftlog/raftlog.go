@@ -1,52 +1,71 @@
-// Package raftlog is the one durable log of a box: the raft entries and hard
-// states of all its shards, with one flush per batch of writes, whatever their number.
+// Package raftlog implements the durable write-ahead log of a box. One log holds the Raft entries
+// and hard states of all shards (Raft groups) on the box. Each batch of writes costs one flush,
+// regardless of how many writes it contains.
 //
-// # On disk
+// # On-disk format
 //
-// The log is a few files of equal size, the segments, written with zeros once and
-// then used again and again: appending changes no metadata, so that one fdatasync
-// is one flush of the device. A segment in use has a sequence number and a random ID. It is a row of batches;
-// a batch is a header and records, begins on a page of 4096 bytes and is one write and one sync. No
-// page is written twice in the life of a segment: a write that is torn cannot harm an older one.
+// The log consists of a few files of equal size, called segments. A segment file is filled with
+// zeros once and then reused many times. Appending therefore changes no file system metadata, and
+// one fdatasync is one flush of the device.
 //
-// The CRC of each record continues that of its predecessor, that of a header covers the
-// segment's ID and the CRC before it, so what is left of a segment's earlier life never
-// looks valid. Each header also states the position (segment, offset) known synced when
-// it was written. So a reader can tell the two ends of a log apart: a bad batch below any
-// position stated anywhere is damage (ErrDamaged: something acknowledged is lost); above all
-// of them it is a torn tail, which nobody was ever told about. A batch counts as a whole or not at all.
-// One case is beyond this rule: the very last batch before a crash, synced but stated by nobody, and then rotten,
-// looks torn. A clean stop writes a statement, so it is only ever the last batch before a power cut.
+// A segment that is in use has a sequence number and a random ID, and contains a series of batches.
+// A batch consists of a header and records. It starts on a 4096-byte page boundary and takes one
+// write and one sync. No page is written twice until the segment is reused, so a torn write cannot
+// harm an earlier write.
 //
-// # Using segments again
+// The CRC of each record continues the CRC of its predecessor. The CRC of a header covers the
+// segment's ID and the preceding CRC. Leftover data from an earlier use of the file therefore never
+// looks valid. A batch is accepted either entirely or not at all.
 //
-// Invariants, kept by rotate:
+// # Corruption and torn tails
 //
-//  1. A segment begins with a checkpoint: the segments still needed (sequence, ID, end),
-//     and each shard's hard state, first and last index.
-//  2. An entry is live when its index is between its shard's first and last. Every live
-//     entry stands in the newest segment or in one that the newest checkpoint lists.
-//  3. Only a segment that the newest synced checkpoint does not list is written again.
-//  4. Of all placements of one index the one written last is the live one, so replay in order of
-//     sequence numbers, cut to the checkpoint's indexes, gives the state, even with gaps in the sequence.
+// Each header also records the synced position: the segment and offset up to which the log was
+// known to be synced when the header was written. This lets a reader classify an invalid batch:
 //
-// A checkpoint also carries live entries forward: those of the segments with the
-// fewest live bytes, whole segments only, together at most a quarter of a segment. So
-// in ordinary life (tails of a few hundred entries) the newest segment has everything
-// and two files take turns, a third in reserve once it has had its first. A shard that never compacts cannot blow the checkpoint up:
-// what does not fit the quarter stays where it is, listed in 30 bytes per segment. Nor can
-// it pin the disk: at each rotation either a segment is freed for the one that is taken, or every old segment
-// has more than a quarter of live bytes, so the files never number more than 4·(most bytes ever live)/SegmentBytes + 4, and writing
-// costs at most 4/3 of what is asked for.
+//   - If the batch is below the synced position of any header, it is corrupt, and acknowledged data
+//     has been lost ([ErrDamaged]).
+//   - If the batch is above all synced positions, it is a torn tail, which was never acknowledged.
 //
-// Compacted entries stay readable in the files until their segment is written again. Erase
-// overwrites them at once.
+// The rule misses one case. The last batch before a crash may have been synced, but no later header
+// records that. If this batch is corrupted afterwards, it looks like a torn tail. A clean stop
+// appends a final batch, the sync marker, to record the synced position. The case is therefore
+// limited to the last batch before a power cut.
+//
+// # Segment reuse
+//
+// The rotate method maintains these invariants:
+//
+//  1. A segment starts with a checkpoint. The checkpoint lists the segments that are still needed
+//     (sequence number, ID and end offset), and each shard's hard state, first index and last
+//     index.
+//  2. An entry is live if its index is between its shard's first and last index. Every live entry
+//     is stored in the newest segment or in a segment that the newest checkpoint lists.
+//  3. A segment is overwritten only if the newest synced checkpoint does not list it.
+//  4. If an index was written several times, the copy written last is the live one. Replaying the
+//     segments in sequence order and keeping only the checkpoint's index ranges therefore restores
+//     the state, even if there are gaps in the sequence numbers.
+//
+// A checkpoint also carries live entries forward, that is, it copies them into the new segment. It
+// takes the entries of the segments with the fewest live bytes. It takes only entire segments, and
+// at most a quarter of a segment's size in total. In normal operation, where each shard keeps a few
+// hundred entries, the newest segment therefore holds everything. Two files alternate, and a third
+// stays in reserve after it has been used once.
+//
+// A shard that never compacts cannot inflate the checkpoint. Entries that do not fit into the
+// quarter stay where they are, and listing their segment takes 30 bytes. Nor can such a shard tie
+// up unbounded disk space. At each rotation, either a segment is freed in exchange for the new one,
+// or every older segment is more than a quarter full of live bytes. The number of files thus never
+// exceeds 4·(peak live bytes)/SegmentBytes + 4, and the write amplification is at most 4/3.
+//
+// Compacted entries remain readable in the files until their segment is reused. [Log.Erase]
+// overwrites them immediately.
 //
 // # Recovery
 //
-// Open reads the newest checkpoint and what it lists, judges, and goes on in a fresh
-// segment. The last batch was perhaps never synced although the kernel shows it (a failed
-// fdatasync leaves such pages behind), so its entries are carried into the fresh segment before anybody hears of them.
+// [Open] reads the newest checkpoint and the segments that it lists, checks them for corruption,
+// and continues in a new segment. The last batch may never have been synced even though the kernel
+// returns its data, because a failed fdatasync leaves such pages in the cache. Open therefore
+// carries the entries of that batch forward into the new segment before it exposes them.
 package raftlog
 
 import (
@@ -67,38 +86,43 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// ErrStopped is what every write gets after Run has ended, with the cause when
-// it was a failed write or sync. A stopped log is never restarted; open it anew.
+// ErrStopped is the result of every write after Run has returned. If a failed write or sync stopped
+// the log, the error also wraps that cause. A stopped log cannot be restarted; call Open again.
 var ErrStopped = errors.New("raft log stopped")
 
-// ErrInvalidWrite is what a Write gets that does not continue its shard's log, or is too large. The log goes on without it.
+// ErrInvalidWrite is the result of a Write that does not continue its shard's log or is too large.
+// The log skips the write and keeps running.
 var ErrInvalidWrite = errors.New("not a valid write to the raft log")
 
 const (
-	// DefaultSegmentBytes is the size of a segment.
+	// DefaultSegmentBytes is the default size of a segment file.
 	DefaultSegmentBytes = 16 << 20
-	// DefaultCacheBytes is how much of each shard's newest entries is kept in memory.
+	// DefaultCacheBytes is the default number of bytes of each shard's newest entries that are
+	// cached in memory.
 	DefaultCacheBytes = 256 << 10
-	// MaxWriteBytes limits the entries of one Write, as stored.
+	// MaxWriteBytes is the maximum stored size of the entries in one Write.
 	MaxWriteBytes = 64 << 20
 
-	targetBatchBytes = 1 << 20 // a batch takes no further Write above this
+	targetBatchBytes = 1 << 20 // a batch of this size accepts no further Write
 )
 
-// Config says where a log is and how large its parts are.
+// Config configures the location of a log and the sizes of its segments and caches.
 type Config struct {
 	FS           vfs.FS       // nil means vfs.OS
-	Dir          string       // made when missing; holds nothing else
+	Dir          string       // created if missing; must hold nothing else
 	SegmentBytes int64        // 0 means DefaultSegmentBytes; a multiple of 4096, at least 16 KiB
 	CacheBytes   int          // per shard; 0 means DefaultCacheBytes
-	Rand         io.Reader    // draws the IDs of segments; nil means crypto/rand
-	Logger       *slog.Logger // nil means none
+	Rand         io.Reader    // source of segment IDs; nil means crypto/rand
+	Logger       *slog.Logger // nil disables logging
 
-	// FreeSpace says how many bytes are free; nil means that it is not known. A segment is
-	// not even begun where there is none for it, so that others keep the last room.
+	// FreeSpace returns the number of free bytes on the disk. If it is nil, the free space is
+	// unknown. The log does not start to create a segment that would not fit, so that the remaining
+	// space stays available to other users of the disk.
 	FreeSpace func() (int64, error)
 }
 
+// applyDefaultsAndValidate fills in the defaults and checks the directory name and the segment
+// size.
 func (c *Config) applyDefaultsAndValidate() error {
 	if c.FS == nil {
 		c.FS = vfs.OS{}
@@ -121,50 +145,59 @@ func (c *Config) applyDefaultsAndValidate() error {
 	return nil
 }
 
-// Write is one atomic change of one shard's log: all of it is recovered or none.
-// Its parts take effect in the order Forget, Snapshot, Entries, HardState.
+// Write is an atomic change to one shard's log: after a crash, either all of it is recovered or
+// none of it. Its parts take effect in the order DeleteShard, Snapshot, Entries, HardState.
 type Write struct {
 	Shard       ident.ShardID
-	DeleteShard bool                     // removes everything of the shard before the rest
-	Snapshot    *raftpb.SnapshotMetadata // drops all entries; the log begins after its index
-	Entries     []*raftpb.Entry          // contiguous; they replace all entries from the first one's index on
+	DeleteShard bool                     // first deletes all data of the shard
+	Snapshot    *raftpb.SnapshotMetadata // drops all entries; the log starts after its index
+	Entries     []*raftpb.Entry          // contiguous; replace entries from their first index on
 	HardState   *raftpb.HardState        // nil means unchanged
-	Done        func(error)              // nil means that nobody wants to know
+	Done        func(error)              // receives the result; may be nil
 }
 
-// Log is an open log. All methods are safe for concurrent use.
+// Log is an open write-ahead log that all shards of a box share. All methods are safe for
+// concurrent use.
 type Log struct {
 	cfg Config
 
-	// Of the goroutine in Run (before that, of Open) alone.
+	// Only the goroutine that executes Run uses the fields in this group. Before Run starts, only
+	// Open uses them.
 	activeSegment      *segment
-	checkpointEnd      int64      // where the newest segment's checkpoint ends
-	retainedSegments   []*segment // needed by live entries, as the newest checkpoint says
+	checkpointEnd      int64      // end offset of the checkpoint in activeSegment
+	retainedSegments   []*segment // older segments that the newest checkpoint lists
 	spareSegments      []*segment
-	maxSegmentSeq      uint64 // highest ever seen
-	maxFileNumber      int    // highest number of a file
+	maxSegmentSeq      uint64 // highest segment sequence number seen so far
+	maxFileNumber      int    // highest number in a segment file name
 	pendingBatch       batchBuilder
-	unsyncedHardStates map[ident.ShardID]bool // hard states that wait for the next batch
-	syncMarkerWritten  bool                   // everything written is stated synced
-	evictingSegment    *segment               // the next checkpoint must not list it
+	unsyncedHardStates map[ident.ShardID]bool // shards to include in the next batch
+	syncMarkerWritten  bool                   // false while the last batch lacks a sync marker
+	evictingSegment    *segment               // the next checkpoint must not list this segment
 
-	eraseRequests chan chan<- error // requests of Erase
+	eraseRequests chan chan<- error // carries requests from Erase to Run
 
-	mu     sync.RWMutex // guards shards and all in them, and is held while an entry is read from a file
+	// mu guards shards and the state of every Storage in it. It is also held while an entry is read
+	// from a file.
+	mu     sync.RWMutex
 	shards map[ident.ShardID]*Storage
 
-	diskFull atomic.Bool // writes wait for room
+	diskFull atomic.Bool // true while writes wait for free space
 
-	queueMu     sync.Mutex // guards the fields below; never held while another lock is taken
+	queueMu     sync.Mutex // guards the fields below; no other lock is acquired under it
 	writeQueue  []Write
-	queueSignal chan struct{} // has room for one
-	stopErr     error         // set once, then Submit refuses
+	queueSignal chan struct{} // signals Run that queue has writes; capacity 1
+	stopErr     error         // set once; Submit then rejects all writes
 }
 
-// Run writes what is submitted, until ctx ends or a write or sync fails. When a fresh segment is needed and
-// the disk has no room for one, nothing is touched: what is submitted waits until there is. On a clean end everything
-// submitted before is written and nil is returned, unless it waits for room. It closes the files; entries that are not in memory cannot be
-// read afterwards. Call it once.
+// Run processes submitted writes until ctx is done or a write or sync fails. It must be called only
+// once.
+//
+// If the log needs a new segment and the disk has no space for one, Run changes nothing, and
+// submitted writes wait until there is space.
+//
+// On a clean stop, Run writes everything that was submitted earlier and returns nil, unless those
+// writes are waiting for space. Run closes the files before it returns. After that, only entries
+// that are cached in memory can be read.
 func (l *Log) Run(ctx context.Context) error {
 	for {
 		var err error
@@ -187,12 +220,16 @@ func (l *Log) Run(ctx context.Context) error {
 	}
 }
 
-// Submit queues a write and returns at once. Writes of one shard are done in order. Done is called on Run's
-// goroutine when the write is durable and visible in Storage, or with an error; on the caller's, with ErrStopped,
-// when the log has stopped. Done must not block for long. A write that only raises the
-// commit index is answered without a sync and becomes durable with the next batch: raft does not need it
-// (see raft.MustSync), and a commit would cost two flushes instead of one.
-// The entries must not be changed any more.
+// Submit queues a write and returns immediately. The writes of one shard are executed in order. The
+// caller must not modify the entries afterwards.
+//
+// Run's goroutine calls w.Done when the write is durable and visible in Storage, or when the write
+// has failed. If the log has already stopped, Submit calls w.Done on the caller's goroutine with
+// ErrStopped. Done must not block for long.
+//
+// A write that only raises the commit index completes without a sync and becomes durable with the
+// next batch. Raft does not require that sync (see raft.MustSync), and it would make each commit
+// cost two flushes instead of one.
 func (l *Log) Submit(w Write) {
 	l.queueMu.Lock()
 	err := l.stopErr
@@ -216,14 +253,16 @@ func (w Write) reportResult(err error) {
 	}
 }
 
-// IsDiskFull reports whether writes wait because the disk has no room.
+// IsDiskFull reports whether writes are waiting because the disk has no free space.
 func (l *Log) IsDiskFull() bool { return l.diskFull.Load() }
 
-// DeleteShard removes all of a shard, durably with the next batch. Its Storage is empty then, and may be used for another replica.
+// DeleteShard queues the deletion of all data of a shard. The deletion becomes durable with the
+// next batch. The shard's Storage is then empty and may be used for another replica.
 func (l *Log) DeleteShard(shard ident.ShardID) { l.Submit(Write{Shard: shard, DeleteShard: true}) }
 
-// Compact drops the entries up to and with index, which must be below what is applied
-// durably. It costs no write: until the next checkpoint a restart may bring them back.
+// Compact drops a shard's entries up to and including index. The index must be below the index that
+// the state machine has applied durably. Compact writes nothing to disk, so a restart before the
+// next checkpoint may bring the entries back.
 func (l *Log) Compact(shard ident.ShardID, index uint64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -235,13 +274,15 @@ func (l *Log) Compact(shard ident.ShardID, index uint64) error {
 	return nil
 }
 
-// ShardStorage returns the storage of a shard, always the same one; empty when the log has nothing of it.
+// ShardStorage returns the Storage of a shard. It always returns the same Storage for the same
+// shard. The Storage is empty if the log has no data for the shard.
 func (l *Log) ShardStorage(shard ident.ShardID) *Storage {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.shardStorageLocked(shard)
 }
 
+// shardStorageLocked returns the Storage of a shard and creates it if necessary.
 func (l *Log) shardStorageLocked(shard ident.ShardID) *Storage {
 	s := l.shards[shard]
 	if s == nil {
@@ -251,7 +292,7 @@ func (l *Log) shardStorageLocked(shard ident.ShardID) *Storage {
 	return s
 }
 
-// Shards returns the shards that the log has something of, sorted.
+// Shards returns the sorted IDs of the shards for which the log has data.
 func (l *Log) Shards() []ident.ShardID {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -263,10 +304,11 @@ func (l *Log) shardIDsLocked() []ident.ShardID {
 	return slices.DeleteFunc(ids, func(id ident.ShardID) bool { return !l.shards[id].hasData })
 }
 
-// Close closes the files of a log whose Run was never called. What is queued gets ErrStopped.
+// Close closes the files of a log on which Run was never called. Queued writes fail with
+// ErrStopped.
 func (l *Log) Close() error { return l.stop(nil) }
 
-// stop answers all that is queued and closes the files.
+// stop fails all queued and future writes with ErrStopped and closes the files.
 func (l *Log) stop(cause error) error {
 	err := ErrStopped
 	if cause != nil {
@@ -297,6 +339,8 @@ func (l *Log) closeFiles() error {
 	return errors.Join(errs...)
 }
 
+// allSegments returns an iterator over the retained segments, the spare segments and the active
+// segment.
 func (l *Log) allSegments() func(func(*segment) bool) {
 	return func(yield func(*segment) bool) {
 		all := append(slices.Clone(l.retainedSegments), l.spareSegments...)

@@ -19,7 +19,8 @@ import (
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
-// testConfig has segments of six pages, so that everything happens often.
+// testConfig returns a Config with segments of six pages and a small cache, so that rotations and
+// cache evictions happen often.
 func testConfig(fs vfs.FS) Config {
 	return Config{FS: fs, Dir: "state/raftlog", SegmentBytes: 6 * pageSize, CacheBytes: 600, Rand: rand.NewChaCha8([32]byte{1})}
 }
@@ -33,7 +34,7 @@ func mustOpen(t testing.TB, cfg Config) *Log {
 	return l
 }
 
-// startLog starts the log; stop ends it cleanly.
+// startLog runs the log in a goroutine. The returned function stops the log cleanly.
 func startLog(t testing.TB, l *Log) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -49,7 +50,7 @@ func startLog(t testing.TB, l *Log) (stop func()) {
 	return stop
 }
 
-// submitAndWait does writes in order and returns their errors.
+// submitAndWait submits the writes in order, waits for their results and returns the joined errors.
 func submitAndWait(l *Log, ws ...Write) error {
 	errs := make(chan error, len(ws))
 	for _, w := range ws {
@@ -70,10 +71,12 @@ func must(t testing.TB, err error) {
 	}
 }
 
+// makeEntries returns n entries of the given term, starting at index first, with size bytes of data
+// each.
 func makeEntries(first, n, term uint64, size int) []*raftpb.Entry {
 	var es []*raftpb.Entry
 	for i := first; i < first+n; i++ {
-		var data []byte // raft's own entries have none
+		var data []byte // the entries that Raft itself creates have no data
 		if size > 0 {
 			data = bytes.Repeat(fmt.Appendf(nil, "%d.%d ", term, i), 1+size/4)[:size]
 		}
@@ -86,11 +89,11 @@ func makeHardState(term, vote, commit uint64) *raftpb.HardState {
 	return &raftpb.HardState{Term: &term, Vote: &vote, Commit: &commit}
 }
 
-// shardContents is what one shard's storage says, all of it.
+// shardContents is everything that can be read from one shard's Storage.
 type shardContents struct {
 	HardState  *raftpb.HardState
 	FirstIndex uint64
-	BaseTerm   uint64 // term before the first
+	BaseTerm   uint64 // term of the entry before FirstIndex
 	Entries    []*raftpb.Entry
 }
 
@@ -127,7 +130,8 @@ func assertContentsEqual(t testing.TB, got, want shardContents) {
 	}
 }
 
-// TestStorage_Conformance is the conformance suite of raft.Storage: in memory, from files, and after opening again.
+// TestStorage_Conformance is the conformance suite for raft.Storage. It reads entries from the
+// cache, from the files, and after reopening the log.
 func TestStorage_Conformance(t *testing.T) {
 	for _, cache := range []int{1, 1 << 20} {
 		cfg := testConfig(vfstest.New(1))
@@ -139,13 +143,13 @@ func TestStorage_Conformance(t *testing.T) {
 		must(t, submitAndWait(l,
 			Write{Shard: 7, Entries: makeEntries(1, 10, 1, 100), HardState: makeHardState(1, 2, 0)},
 			Write{Shard: 9, Entries: makeEntries(1, 3, 5, 10)},
-			Write{Shard: 7, Entries: makeEntries(8, 5, 3, 100), HardState: makeHardState(3, 0, 4)}, // replaces 8, 9, 10
+			Write{Shard: 7, Entries: makeEntries(8, 5, 3, 100), HardState: makeHardState(3, 0, 4)}, // replaces entries 8 to 10
 		))
 		must(t, l.Compact(7, 4))
 		checkFilledStorage(t, s)
 		stop()
 		l = mustOpen(t, cfg)
-		must(t, l.Compact(7, 4)) // may have been forgotten
+		must(t, l.Compact(7, 4)) // the restart may have undone the compaction
 		checkFilledStorage(t, l.ShardStorage(7))
 		if got := l.Shards(); !slices.Equal(got, []ident.ShardID{7, 9}) {
 			t.Errorf("shards %v", got)
@@ -204,7 +208,7 @@ func TestStorage_ConfStateAndSnapshotFunc(t *testing.T) {
 		t.Errorf("conf state: %v", cs)
 	}
 	s.SetSnapshotFunc(func() (*raftpb.Snapshot, error) {
-		s.FirstIndex() // no lock is held
+		s.FirstIndex() // Snapshot holds no lock during this call
 		return &raftpb.Snapshot{Data: []byte("x")}, nil
 	})
 	if snap, err := s.Snapshot(); string(snap.GetData()) != "x" || err != nil {
@@ -249,7 +253,8 @@ func TestLog_DeleteShard(t *testing.T) {
 	must(t, l.Close())
 }
 
-// TestLog_RejectsInvalidWrite guards that a write that does not fit is refused alone and whole.
+// TestLog_RejectsInvalidWrite checks that an invalid write is rejected entirely and does not affect
+// other writes.
 func TestLog_RejectsInvalidWrite(t *testing.T) {
 	l := mustOpen(t, testConfig(vfstest.New(1)))
 	stop := startLog(t, l)
@@ -273,8 +278,8 @@ func TestLog_RejectsInvalidWrite(t *testing.T) {
 	assertContentsEqual(t, readShardContents(t, l.ShardStorage(7)), shardContents{FirstIndex: 1, Entries: makeEntries(1, 2, 1, 5)})
 }
 
-// TestLog_SyncsOncePerBatch guards the floor: one write and one sync for a commit of any
-// number of shards, none for a commit index.
+// TestLog_SyncsOncePerBatch checks the minimum cost of a batch: one write and one sync for any
+// number of shards. A write that only raises the commit index must cost neither.
 func TestLog_SyncsOncePerBatch(t *testing.T) {
 	d := vfstest.New(1)
 	cfg := testConfig(d)

@@ -14,25 +14,36 @@ import (
 const (
 	pageSize         = 4096
 	batchHeaderSize  = 64
-	recordHeaderSize = 8 // length and CRC
+	recordHeaderSize = 8 // the record's length and CRC
 )
 
 var castagnoliTable = crc32.MakeTable(crc32.Castagnoli)
 
-// recordKind tells records apart. The numbers are fixed for ever.
+// recordKind identifies the type of a record. The values are stored on disk and must never change.
 type recordKind uint8
 
 const (
-	kindEntry        recordKind = 1 // Shard, Index, Term, Type, Data: drops what the shard has from Index on
-	kindHardState    recordKind = 2 // Shard, Term, Vote, Commit
-	kindSnapshot     recordKind = 3 // Shard, Index, Term: drops all entries
-	kindDeleteShard  recordKind = 4 // Shard
-	kindShardRange   recordKind = 5 // checkpoint: Shard, Index and Term before the first entry, Last
-	kindSegmentRef   recordKind = 6 // checkpoint: Seq, ID, End of a segment still needed
-	kindCarriedEntry recordKind = 7 // as kindEntry, but drops nothing
+	// kindEntry is a Raft entry. It uses Shard, Index, Term, Type and Data, and replaces all
+	// entries of the shard from Index on.
+	kindEntry recordKind = 1
+	// kindHardState is a shard's hard state. It uses Shard, Term, Vote and Commit.
+	kindHardState recordKind = 2
+	// kindSnapshot drops all entries of a shard. It uses Shard, Index and Term.
+	kindSnapshot recordKind = 3
+	// kindDeleteShard deletes all data of a shard. It uses Shard.
+	kindDeleteShard recordKind = 4
+	// kindShardRange gives a shard's index range in a checkpoint. It uses Shard and LastIndex, and
+	// Index and Term for the position before the first entry.
+	kindShardRange recordKind = 5
+	// kindSegmentRef lists a segment that is still needed in a checkpoint. It uses SegmentSeq,
+	// SegmentID and SegmentEnd.
+	kindSegmentRef recordKind = 6
+	// kindCarriedEntry is an entry that a checkpoint carries forward. It uses the same fields as
+	// kindEntry, but drops no other entries.
+	kindCarriedEntry recordKind = 7
 )
 
-// record is everything that a log can hold; its kind says which fields count.
+// record is the unit of data in a batch. Its Kind determines which of the other fields are used.
 type record struct {
 	Kind       recordKind    `cbor:"1,keyasint"`
 	Shard      ident.ShardID `cbor:"2,keyasint,omitempty"`
@@ -48,7 +59,7 @@ type record struct {
 	SegmentEnd int64         `cbor:"12,keyasint,omitempty"`
 }
 
-// decodeRecord decodes and checks what decodes alone can tell.
+// decodeRecord decodes a record and performs the checks that need no other record.
 func decodeRecord(b []byte) (record, error) {
 	var r record
 	if len(b) > MaxWriteBytes {
@@ -71,7 +82,8 @@ func (r *record) toRaftEntry() *raftpb.Entry {
 	return &raftpb.Entry{Index: new(r.Index), Term: new(r.Term), Type: raftpb.EntryType(r.EntryType).Enum(), Data: r.Data}
 }
 
-// logPosition is a place in the whole log.
+// logPosition is a position in the log: a segment's sequence number and a byte offset in that
+// segment.
 type logPosition struct {
 	segmentSeq uint64
 	offset     int64
@@ -81,27 +93,28 @@ func (p logPosition) isAfter(q logPosition) bool {
 	return p.segmentSeq > q.segmentSeq || p.segmentSeq == q.segmentSeq && p.offset > q.offset
 }
 
-// segmentID is drawn each time a file becomes a segment.
+// segmentID is a random ID that a segment file receives each time it is put into use.
 type segmentID uint64
 
-// initialCRC is the CRC that a segment's first header continues.
+// initialCRC returns the CRC that the first batch header of the segment continues.
 func (id segmentID) initialCRC() uint32 {
 	return crc32.Checksum(binary.LittleEndian.AppendUint64(nil, uint64(id)), castagnoliTable)
 }
 
-// batchHeader stands at the begin of a batch.
+// batchHeader is the header at the start of each batch.
 type batchHeader struct {
 	segmentID   segmentID
 	segmentSeq  uint64
-	offset      int64       // of the header in the segment
-	payloadSize int64       // of the records, without header and padding
-	syncedPos   logPosition // everything before was synced when this was written
-	prevCRC     uint32      // the CRC at the end of the batch before
+	offset      int64       // of the header within its segment
+	payloadSize int64       // payloadSize of the records, without header and padding
+	syncedPos   logPosition // the log was synced up to here at the time of writing
+	prevCRC     uint32      // CRC at the end of the previous batch
 }
 
 var batchMagic = [4]byte{'r', 'h', 'L', '1'}
 
-// encode writes the header to b[:batchHeaderSize] and returns its CRC, which the first record continues.
+// encode writes the header to b[:batchHeaderSize]. It returns the header's CRC, which the first
+// record continues.
 func (h batchHeader) encode(b []byte) uint32 {
 	clear(b[:batchHeaderSize])
 	copy(b, batchMagic[:])
@@ -118,7 +131,8 @@ func (h batchHeader) encode(b []byte) uint32 {
 	return crc
 }
 
-// parseBatchHeader reads a header and its CRC. It proves itself: no other record is needed.
+// parseBatchHeader decodes and verifies a batch header and returns it with its CRC. A header can be
+// verified on its own, without any other part of the log.
 func parseBatchHeader(b []byte) (h batchHeader, crc uint32, ok bool) {
 	if len(b) < batchHeaderSize || [4]byte(b) != batchMagic {
 		return h, 0, false
@@ -134,25 +148,28 @@ func parseBatchHeader(b []byte) (h batchHeader, crc uint32, ok bool) {
 	return h, crc, crc == le.Uint32(b[4:]) && h.offset%pageSize == 0 && h.payloadSize <= 2*MaxWriteBytes
 }
 
-// endOffset is where the next batch begins.
+// endOffset returns the offset at which the next batch starts.
 func (h batchHeader) endOffset() int64 {
 	return h.offset + roundUpToPage(batchHeaderSize+h.payloadSize)
 }
 
 func roundUpToPage(n int64) int64 { return (n + pageSize - 1) / pageSize * pageSize }
 
-// recordLocation is the place of a record in its segment, and what its CRC continues.
+// recordLocation is the location of a record in its segment, together with the CRC that the
+// record's own CRC continues.
 type recordLocation struct {
 	offset, size uint32
 	prevCRC      uint32
 }
 
-// batchBuilder is a batch that is being built; the zero value is empty.
+// batchBuilder encodes records into a batch. The zero value is empty; call reset before adding
+// records.
 type batchBuilder struct {
 	buf       []byte
-	locations []recordLocation // offsets are in the batch until it is sealed
+	locations []recordLocation // offsets are relative to the batch until seal is called
 }
 
+// reset empties the batch and reserves space for the header. It discards an unusually large buffer.
 func (b *batchBuilder) reset() {
 	if cap(b.buf) > 4*targetBatchBytes {
 		b.buf = nil
@@ -161,7 +178,7 @@ func (b *batchBuilder) reset() {
 	b.locations = b.locations[:0]
 }
 
-// addRecord appends a record and returns its number.
+// addRecord appends a record and returns its index in the batch.
 func (b *batchBuilder) addRecord(r record) int {
 	off := len(b.buf)
 	b.buf = append(b.buf, make([]byte, recordHeaderSize)...)
@@ -171,11 +188,11 @@ func (b *batchBuilder) addRecord(r record) int {
 	return len(b.locations) - 1
 }
 
-// paddedSize is the size on disk.
+// paddedSize returns the size of the batch on disk, including the padding to a page boundary.
 func (b *batchBuilder) paddedSize() int64 { return roundUpToPage(int64(len(b.buf))) }
 
-// seal fills in the header and the CRCs, pads, turns starts into places of the segment, and
-// returns the CRC that the next batch continues.
+// seal fills in the header and the CRCs, pads the batch to a page boundary, and makes the offsets
+// in locations relative to the segment. It returns the CRC that the next batch continues.
 func (b *batchBuilder) seal(h batchHeader) uint32 {
 	h.payloadSize = int64(len(b.buf)) - batchHeaderSize
 	crc := h.encode(b.buf)
@@ -190,12 +207,13 @@ func (b *batchBuilder) seal(h batchHeader) uint32 {
 	return crc
 }
 
-// recordCRC is the CRC of a record's length and body, continuing prev.
+// recordCRC returns the CRC of a record's length and body, continuing from prev.
 func recordCRC(b []byte, prev uint32) uint32 {
 	return crc32.Update(crc32.Update(prev, castagnoliTable, b[:4]), castagnoliTable, b[recordHeaderSize:])
 }
 
-// verifyRecord verifies a record of exactly len(b) bytes and returns its body.
+// verifyRecord verifies the length and CRC of a record that occupies all of b. It returns the
+// record's body and CRC.
 func verifyRecord(b []byte, prev uint32) (body []byte, crc uint32, ok bool) {
 	if len(b) < recordHeaderSize || int(binary.LittleEndian.Uint32(b)) != len(b)-recordHeaderSize {
 		return nil, 0, false
@@ -204,14 +222,15 @@ func verifyRecord(b []byte, prev uint32) (body []byte, crc uint32, ok bool) {
 	return b[recordHeaderSize:], crc, crc == binary.LittleEndian.Uint32(b[4:])
 }
 
-// locatedRecord is a record with its place.
+// locatedRecord is a record together with its location in the segment.
 type locatedRecord struct {
 	record
 	recordLocation
 }
 
-// parseBatch reads the records behind a valid header at b[0]; b reaches to the end of the segment. It returns the
-// CRC at the end, or false when anything is not as it was written.
+// parseBatch decodes the records that follow the valid header at the start of b. The slice b
+// extends to the end of the segment. The function returns the records and the CRC at the end of the
+// batch, or false if any part of the batch fails verification.
 func parseBatch(b []byte, h batchHeader, crc uint32) (recs []locatedRecord, endCRC uint32, ok bool) {
 	if int64(len(b)) < batchHeaderSize+h.payloadSize {
 		return nil, 0, false

@@ -21,7 +21,8 @@ func encodeSampleBatch() ([]byte, batchHeader) {
 	return b.buf, h
 }
 
-// TestBatch_MatchesGoldenEncoding fixes the format: a log of an older version must stay readable.
+// TestBatch_MatchesGoldenEncoding pins the on-disk format, because logs written by older versions
+// must stay readable.
 func TestBatch_MatchesGoldenEncoding(t *testing.T) {
 	b, _ := encodeSampleBatch()
 	const want = "72684c31" + "c658603c" + "0807060504030201" + "0300000000000000" + "00200000" + "2b000000" +
@@ -79,7 +80,8 @@ func FuzzRecord(f *testing.F) {
 	})
 }
 
-// FuzzBatch changes a batch anywhere: it may only be read as it was written.
+// FuzzBatch corrupts a batch at arbitrary positions. A batch may be accepted only in the form in
+// which it was written.
 func FuzzBatch(f *testing.F) {
 	intact, _ := encodeSampleBatch()
 	f.Add(intact, uint64(0))

@@ -11,15 +11,16 @@ import (
 	"redhen/provision/ident"
 )
 
-// ErrDamaged says that something the log once acknowledged cannot be read. See DamagedError.
+// ErrDamaged indicates that data which the log has acknowledged is corrupt or missing. See
+// DamagedError for the details.
 var ErrDamaged = errors.New("raft log damaged")
 
-// DamagedError tells what of a log is damaged. It wraps ErrDamaged.
+// DamagedError describes which part of a log is corrupt or missing. It wraps ErrDamaged.
 type DamagedError struct {
-	File   string // of the segment; empty when a segment is missing
-	Offset int64  // of the first bad batch or entry in it
-	// Shards are those of which something may be missing, sorted; nil means that
-	// it may be any. All others are whole.
+	File   string // name of the segment file; empty if a segment is missing
+	Offset int64  // offset of the first invalid batch or entry in File
+	// Shards is the sorted list of shards that may have lost data. All other shards are intact. A
+	// nil list means that any shard may be affected.
 	Shards []ident.ShardID
 }
 
@@ -33,10 +34,14 @@ func (e *DamagedError) Error() string {
 // Unwrap returns ErrDamaged.
 func (e *DamagedError) Unwrap() error { return ErrDamaged }
 
-// Open reads the log in Config.Dir, or makes an empty one, and goes on in a fresh segment. A torn tail, which was
-// never acknowledged, is dropped; for damage it returns a *DamagedError and changes nothing. It creates a
-// file when no spare one is left, and may find the disk full (vfs.IsDiskFull). The files belong
-// to the Log until Run ends or Close; nobody else may open the directory.
+// Open recovers the log in Config.Dir, or creates an empty log, and continues in a new segment.
+//
+// Open discards a torn tail, which was never acknowledged. If acknowledged data is corrupt or
+// missing, Open returns a *DamagedError and changes nothing. Open creates a file if no spare
+// segment is left, so it may fail because the disk is full (see [vfs.IsDiskFull]).
+//
+// The Log owns the files until Run returns or Close is called. Nothing else may open the directory
+// in the meantime.
 func Open(cfg Config) (*Log, error) {
 	if err := cfg.applyDefaultsAndValidate(); err != nil {
 		return nil, err
@@ -51,6 +56,7 @@ func Open(cfg Config) (*Log, error) {
 	return l, nil
 }
 
+// recoverFromDisk opens the segment files, replays them and rotates to a new segment.
 func (l *Log) recoverFromDisk() error {
 	if err := l.cfg.FS.MkdirAll(l.cfg.Dir); err != nil {
 		return err
@@ -74,21 +80,22 @@ func (l *Log) recoverFromDisk() error {
 	return l.rotate(newest.batches[len(newest.batches)-1].syncedPos)
 }
 
-// segmentScan is what can be read of one file.
+// segmentScan is the result of reading one segment file.
 type segmentScan struct {
 	*segment
-	batches      []scannedBatch // all that verify
-	end          int64          // of those from the begin that follow each other
-	maxSyncedPos logPosition    // the last that any header in the file states
+	batches      []scannedBatch // all batches that pass verification
+	end          int64          // end offset of the contiguous batches
+	maxSyncedPos logPosition    // highest synced position in any header of the file
 }
 
+// scannedBatch is a verified batch that was read from a segment file.
 type scannedBatch struct {
 	batchHeader
 	records    []locatedRecord
-	contiguous bool // each batch before it is good
+	contiguous bool // all earlier batches in the segment are valid
 }
 
-// scanSegment reads a file to its end, also behind bad batches.
+// scanSegment reads an entire segment file. It continues past invalid batches.
 func (l *Log) scanSegment(s *segment) (*segmentScan, error) {
 	b := make([]byte, s.size)
 	if n, err := s.file.ReadAt(b, 0); err != nil && (err != io.EOF || n < len(b)) {
@@ -121,7 +128,8 @@ func (l *Log) scanSegment(s *segment) (*segmentScan, error) {
 	return sc, nil
 }
 
-// readSeqAndID reads a file's first header into the segment.
+// readSeqAndID sets the segment's sequence number and ID from the first batch header in its file,
+// if that header is valid.
 func (s *segment) readSeqAndID() error {
 	var b [batchHeaderSize]byte
 	if _, err := s.file.ReadAt(b[:], 0); err != nil && err != io.EOF {
@@ -133,8 +141,9 @@ func (s *segment) readSeqAndID() error {
 	return nil
 }
 
-// findNewestSegment returns the newest segment with a whole checkpoint, nil when there never was one,
-// and judges whether all that any header states as synced is there. The newest becomes l.cur.
+// findNewestSegment returns the newest segment that has an intact checkpoint, and makes it the
+// active segment. It returns nil if the log never had such a segment. It returns a *DamagedError if
+// any header records a synced position beyond the valid data.
 func (l *Log) findNewestSegment() (*segmentScan, error) {
 	for _, s := range l.spareSegments {
 		if err := s.readSeqAndID(); err != nil {
@@ -148,7 +157,7 @@ func (l *Log) findNewestSegment() (*segmentScan, error) {
 	var syncedPosFile string
 	for _, s := range newestFirst {
 		if s.seq > 0 && newest != nil {
-			continue // older: read only when it is needed
+			continue // an older segment is read only if the checkpoint lists it
 		}
 		sc, err := l.scanSegment(s)
 		if err != nil {
@@ -166,7 +175,7 @@ func (l *Log) findNewestSegment() (*segmentScan, error) {
 		return nil, nil
 	case newest == nil:
 		return nil, &DamagedError{File: syncedPosFile}
-	case maxSyncedPos.segmentSeq > newest.seq: // a newer one has lost its checkpoint
+	case maxSyncedPos.segmentSeq > newest.seq: // a newer segment has lost its checkpoint
 		return nil, &DamagedError{File: syncedPosFile}
 	case maxSyncedPos.isAfter(logPosition{newest.seq, newest.end}):
 		return nil, &DamagedError{File: newest.name, Offset: newest.end, Shards: newest.referencedShards()}
@@ -178,7 +187,8 @@ func (l *Log) findNewestSegment() (*segmentScan, error) {
 	return newest, nil
 }
 
-// referencedShards returns the shards that the checkpoint and the readable batches name; nil without a checkpoint.
+// referencedShards returns the shards that occur in the segment's checkpoint and readable batches.
+// It returns nil if the segment has no valid checkpoint.
 func (sc *segmentScan) referencedShards() []ident.ShardID {
 	if sc.end == 0 {
 		return nil
@@ -193,7 +203,8 @@ func (sc *segmentScan) referencedShards() []ident.ShardID {
 	return slices.Sorted(maps.Keys(ids))
 }
 
-// retainSegment moves a file from the spares to the old segments, unless it is there.
+// retainSegment moves s from the spare segments to the retained segments, unless it is already
+// retained.
 func (l *Log) retainSegment(s *segment) {
 	if slices.Contains(l.retainedSegments, s) {
 		return
@@ -202,7 +213,8 @@ func (l *Log) retainSegment(s *segment) {
 	l.retainedSegments = append(l.retainedSegments, s)
 }
 
-// replay builds the shards from the segments that the newest checkpoint lists, the checkpoint, and what follows it.
+// replay rebuilds the state of all shards from the segments that the newest checkpoint lists, the
+// checkpoint itself, and the batches that follow the checkpoint.
 func (l *Log) replay(newest *segmentScan) error {
 	slots := entrySlotsByShard{}
 	first := newest.batches[0]
@@ -236,13 +248,15 @@ func (l *Log) replay(newest *segmentScan) error {
 	return nil
 }
 
-// replayDamage is what replay finds; upto is the sequence number of the newest segment that has some.
+// replayDamage collects the corruption that replay finds. The field maxDamagedSeq is the sequence
+// number of the newest segment that is corrupt or missing.
 type replayDamage struct {
 	*DamagedError
 	maxDamagedSeq uint64
 }
 
-// replayListedSegments reads the segments that a checkpoint lists.
+// replayListedSegments reads the segments that a checkpoint lists and adds the locations of their
+// entries to slots.
 func (l *Log) replayListedSegments(checkpoint []locatedRecord, slots entrySlotsByShard) (*replayDamage, error) {
 	d := &replayDamage{}
 	for _, r := range checkpoint {
@@ -272,8 +286,10 @@ func (l *Log) replayListedSegments(checkpoint []locatedRecord, slots entrySlotsB
 	return d, nil
 }
 
-// retainPreviousCheckpoint keeps the segments of the checkpoint before the newest out of use until
-// the next one is synced: the newest, when nothing follows its checkpoint, was perhaps never synced itself.
+// retainPreviousCheckpoint prevents the reuse of the segment with sequence number seq, which holds
+// the previous checkpoint, and of the segments that this checkpoint lists. They are retained until
+// the next checkpoint is synced. This is necessary if no batch follows the newest checkpoint,
+// because that checkpoint may never have been synced.
 func (l *Log) retainPreviousCheckpoint(seq uint64) error {
 	previous := l.findSegment(func(s *segment) bool { return s.seq == seq && seq > 0 })
 	if previous == nil {
@@ -292,7 +308,8 @@ func (l *Log) retainPreviousCheckpoint(seq uint64) error {
 	return nil
 }
 
-// findSegment returns an old or spare segment; nil when there is none.
+// findSegment returns the first retained or spare segment that satisfies match, or nil if there is
+// none.
 func (l *Log) findSegment(match func(*segment) bool) *segment {
 	for s := range l.allSegments() {
 		if s != l.activeSegment && match(s) {
@@ -302,12 +319,13 @@ func (l *Log) findSegment(match func(*segment) bool) *segment {
 	return nil
 }
 
-// listsSegment reports whether a checkpoint's record lists that segment.
+// listsSegment reports whether r is a checkpoint record that lists the segment s.
 func (r *record) listsSegment(s *segment) bool {
 	return r.Kind == kindSegmentRef && s.seq == r.SegmentSeq && s.id == r.SegmentID
 }
 
-// entrySlotsByShard says for each index of each shard where it was written last.
+// entrySlotsByShard maps each shard and entry index to the location where that entry was written
+// last.
 type entrySlotsByShard map[ident.ShardID]map[uint64]entrySlot
 
 func (p entrySlotsByShard) addRecords(seg *segment, records []locatedRecord) {
@@ -322,8 +340,10 @@ func (p entrySlotsByShard) addRecords(seg *segment, records []locatedRecord) {
 	}
 }
 
-// restoreFromCheckpoint sets a shard to what a checkpoint says of it. With damage, an entry that
-// was placed before the damage's end may be one that was replaced since.
+// restoreFromCheckpoint restores the shard's index range and entry locations from its checkpoint
+// record r. It adds the shard to d if an entry is missing. It also adds the shard if an entry is
+// stored in or before the newest damaged segment, because the lost data may have replaced that
+// entry.
 func (s *Storage) restoreFromCheckpoint(r *record, slots map[uint64]entrySlot, d *replayDamage) {
 	s.hasData = true
 	s.baseIndex, s.baseTerm = r.Index, r.Term
@@ -342,6 +362,7 @@ func (s *Storage) restoreFromCheckpoint(r *record, slots map[uint64]entrySlot, d
 	}
 }
 
+// addShard adds a shard to the list of affected shards, unless it is the one that was added last.
 func (d *replayDamage) addShard(id ident.ShardID) {
 	if n := len(d.Shards); n == 0 || d.Shards[n-1] != id {
 		d.Shards = append(d.Shards, id)

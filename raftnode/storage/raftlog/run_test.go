@@ -13,8 +13,9 @@ import (
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
-// TestRun_StopsPermanentlyAfterIOError guards that a failed write or sync is never tried again: the disk is not touched any more,
-// everybody is told the cause, and only Open helps.
+// TestRun_StopsPermanentlyAfterIOError checks that the log never retries a failed write or sync.
+// The log stops using the disk, reports the cause to every writer, and works again only after a new
+// Open.
 func TestRun_StopsPermanentlyAfterIOError(t *testing.T) {
 	for n, failure := range []error{syscall.EIO, syscall.ENOSPC} {
 		d := vfstest.New(1)
@@ -23,7 +24,7 @@ func TestRun_StopsPermanentlyAfterIOError(t *testing.T) {
 		ended := make(chan error, 1)
 		go func() { ended <- l.Run(t.Context()) }()
 		must(t, submitAndWait(l, Write{Shard: 1, Entries: makeEntries(1, 1, 1, 9)}))
-		d.FailAt(1+n, failure) // the write, the sync
+		d.FailAt(1+n, failure) // fails the write in the first round and the sync in the second
 		err := submitAndWait(l, Write{Shard: 1, Entries: makeEntries(2, 1, 1, 9)})
 		if !errors.Is(err, ErrStopped) || !errors.Is(err, failure) || vfs.IsDiskFull(err) != (failure == syscall.ENOSPC) {
 			t.Errorf("%v: %v", failure, err)
@@ -43,7 +44,8 @@ func TestRun_StopsPermanentlyAfterIOError(t *testing.T) {
 	}
 }
 
-// TestClose_FailsQueuedWrites guards that no write waits for ever.
+// TestClose_FailsQueuedWrites checks that Close fails the queued writes, so that no writer waits
+// forever.
 func TestClose_FailsQueuedWrites(t *testing.T) {
 	l := mustOpen(t, testConfig(vfstest.New(1)))
 	var got error
@@ -54,7 +56,7 @@ func TestClose_FailsQueuedWrites(t *testing.T) {
 	}
 }
 
-// TestRun_FlushesQueueOnCleanStop guards that what was submitted before the end is durable.
+// TestRun_FlushesQueueOnCleanStop checks that writes submitted before a clean stop are durable.
 func TestRun_FlushesQueueOnCleanStop(t *testing.T) {
 	cfg := testConfig(vfstest.New(1))
 	l := mustOpen(t, cfg)
@@ -69,7 +71,8 @@ func TestRun_FlushesQueueOnCleanStop(t *testing.T) {
 	must(t, l.Close())
 }
 
-// TestLog_ConcurrentShards lets shards write, read, compact and forget at once, over many rotations.
+// TestLog_ConcurrentShards writes, reads, compacts and deletes several shards concurrently, across
+// many rotations.
 func TestLog_ConcurrentShards(t *testing.T) {
 	cfg := testConfig(vfstest.New(1))
 	l := mustOpen(t, cfg)
@@ -86,6 +89,7 @@ func TestLog_ConcurrentShards(t *testing.T) {
 	must(t, l.Close())
 }
 
+// exerciseShard writes, reads and compacts one shard in a loop and checks the results.
 func exerciseShard(t *testing.T, l *Log, id ident.ShardID) {
 	s := l.ShardStorage(id)
 	for i := uint64(1); i < 150; i++ {
@@ -107,14 +111,15 @@ func exerciseShard(t *testing.T, l *Log, id ident.ShardID) {
 		}
 	}
 	if id == 8 {
-		l.DeleteShard(id) // later writes of the shard come after it
+		l.DeleteShard(id) // later writes to the shard are ordered after the deletion
 		if err := submitAndWait(l, Write{Shard: id, Entries: makeEntries(1, 1, 1, 1)}); err != nil {
 			t.Errorf("after forget: %v", err)
 		}
 	}
 }
 
-// TestLog_CompletesWritesInOrder guards that writes are answered in the order in which they were submitted.
+// TestLog_CompletesWritesInOrder checks that writes complete in the order in which they were
+// submitted.
 func TestLog_CompletesWritesInOrder(t *testing.T) {
 	l := mustOpen(t, testConfig(vfstest.New(1)))
 	var got []int

@@ -13,13 +13,19 @@ import (
 	"redhen/provision/ident"
 )
 
-// EntriesByShard are entries of shards, of each in the order of their indexes.
+// EntriesByShard maps each shard to its Raft entries in index order.
 type EntriesByShard map[ident.ShardID][]*raftpb.Entry
 
-// Salvage reads what can be read of a log that Open calls damaged: of each shard the entries that
-// stand in it as the last ones of their index, in order, with gaps where something cannot be read.
-// Whether an entry was committed, or dropped again by one that cannot be read, is not known: they are
-// of use to a replica that decided alone. Nothing is changed. A directory that is not there has nothing.
+// Salvage reads the entries that are still readable from a log that Open reports as damaged. For
+// each shard it returns the last written entry of each index, in index order, with gaps where data
+// is unreadable.
+//
+// It is unknown whether a returned entry was committed, or whether an unreadable entry replaced it.
+// The entries are therefore useful to a replica that committed entries on its own, as the only
+// voter.
+//
+// Salvage does not modify the files. If the directory does not exist, it returns no entries and no
+// error.
 func Salvage(cfg Config) (EntriesByShard, error) {
 	if err := cfg.applyDefaultsAndValidate(); err != nil {
 		return nil, err
@@ -35,7 +41,7 @@ func Salvage(cfg Config) (EntriesByShard, error) {
 	var scans []*segmentScan
 	for _, s := range l.spareSegments {
 		if err := s.readSeqAndID(); err != nil {
-			continue // nothing of it can be read
+			continue // the file is unreadable
 		}
 		if sc, err := l.scanSegment(s); err == nil {
 			scans = append(scans, sc)
@@ -53,9 +59,10 @@ func Salvage(cfg Config) (EntriesByShard, error) {
 	return found.sortedByIndex(), nil
 }
 
-// salvagedEntries are the entries of each shard by index.
+// salvagedEntries collects the recovered entries by shard and index.
 type salvagedEntries map[ident.ShardID]map[uint64]*raftpb.Entry
 
+// applyRecord applies one record to the collected entries. Records must be applied in log order.
 func (s salvagedEntries) applyRecord(r *record) {
 	switch r.Kind {
 	case kindEntry, kindCarriedEntry:

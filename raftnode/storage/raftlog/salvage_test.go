@@ -10,7 +10,8 @@ import (
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
-// countUnsalvagedEntries counts the entries that a log has and Salvage does not return.
+// countUnsalvagedEntries returns the number of entries in the model m that Salvage does not recover
+// from d.
 func countUnsalvagedEntries(t *testing.T, d *vfstest.Disk, m logModel) (n int) {
 	t.Helper()
 	got, err := Salvage(testConfig(d))
@@ -30,7 +31,8 @@ func countUnsalvagedEntries(t *testing.T, d *vfstest.Disk, m logModel) (n int) {
 	return n
 }
 
-// Of a log all can be read, and of a damaged one all but what stands in the bad batch.
+// TestSalvage_RecoversReadableEntries checks that Salvage recovers all entries of an intact log.
+// From a damaged log it must recover the entries outside the corrupt batch.
 func TestSalvage_RecoversReadableEntries(t *testing.T) {
 	for seed := range seedCount(4) {
 		d, w := newMultiSegmentDisk(t, seed, true)

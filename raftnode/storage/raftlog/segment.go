@@ -17,33 +17,34 @@ import (
 
 const (
 	segmentFileSuffix = statedir.SuffixLogSegment
-	maxSpareSegments  = 3 // more are removed
+	maxSpareSegments  = 3 // excess spare segments are deleted
 )
 
-// segment is one file: in use when it has a sequence number.
+// segment is one file of the log. It has a sequence number once it has been put into use.
 type segment struct {
-	name string // without directory
+	name string // file name without the directory
 	file vfs.File
 	size int64
 	seq  uint64
 	id   segmentID
 
-	endOffset int64  // where the next batch begins
-	lastCRC   uint32 // what the next batch's CRC continues
-	liveBytes int64  // bytes of live entries; guarded by Log.mu
+	endOffset int64  // offset at which the next batch starts
+	lastCRC   uint32 // the CRC that the next batch continues
+	liveBytes int64  // total size of the live entries; guarded by Log.mu
 }
 
 func (l *Log) segmentPath(name string) string { return path.Join(l.cfg.Dir, name) }
 
-// allocateSegment takes a spare file, or makes one, and gives it a new life. Nothing of it
-// is on disk until a batch is written.
+// allocateSegment takes a spare segment, creating one if necessary, and assigns it a new sequence
+// number and ID. Neither is stored on disk until the first batch is written.
 func (l *Log) allocateSegment() (*segment, error) {
 	if len(l.spareSegments) == 0 {
 		if err := l.createSpareSegment(); err != nil {
 			return nil, wrapDiskFull(err)
 		}
 	}
-	// One that was never used goes first: each start reads such a file whole, for it looks like one whose head has rotted.
+	// Prefer a file that has never been used. Such a file looks like a segment whose first header
+	// is corrupt, so every Open has to read it in full.
 	at := max(0, slices.IndexFunc(l.spareSegments, func(s *segment) bool { return s.seq == 0 }))
 	s := l.spareSegments[at]
 	if err := l.resizeSpare(s); err != nil {
@@ -60,8 +61,8 @@ func (l *Log) allocateSegment() (*segment, error) {
 	return s, nil
 }
 
-// resizeSpare makes a spare file as large as a segment: one that a crash left short is
-// filled, one that held a large batch is cut.
+// resizeSpare resizes a spare file to the configured segment size. A file that a crash left too
+// short is filled with zeros. A file that grew to hold a large batch is truncated.
 func (l *Log) resizeSpare(s *segment) (err error) {
 	switch want := l.cfg.SegmentBytes; {
 	case s.size > want:
@@ -81,7 +82,8 @@ func (l *Log) resizeSpare(s *segment) (err error) {
 	return nil
 }
 
-// fillZeros writes zeros: room that is merely reserved would cost metadata at its first use.
+// fillZeros writes size zero bytes to the start of f. Space that is only preallocated would need a
+// metadata update when it is first written.
 func fillZeros(f vfs.File, size int64) error { return fillZerosFrom(f, 0, size) }
 
 func fillZerosFrom(f vfs.File, from, size int64) error {
@@ -94,8 +96,9 @@ func fillZerosFrom(f vfs.File, from, size int64) error {
 	return nil
 }
 
-// growSegment makes sure that a batch fits that is larger than a segment, so that no write
-// finds the disk full half-way.
+// growSegment extends s to at least size bytes, for a batch that is larger than a segment.
+// Extending the file in advance ensures that the disk cannot fill up in the middle of writing the
+// batch.
 func (l *Log) growSegment(s *segment, size int64) error {
 	if size <= s.size {
 		return nil
@@ -113,7 +116,8 @@ func (l *Log) growSegment(s *segment, size int64) error {
 	return err
 }
 
-// wrapDiskFull marks the error of a full disk as one before which nothing was touched.
+// wrapDiskFull wraps err in a diskFullError if err reports a full disk. The wrapper tells callers
+// that the log was not modified.
 func wrapDiskFull(err error) error {
 	if vfs.IsDiskFull(err) {
 		return diskFullError{err}
@@ -121,7 +125,8 @@ func wrapDiskFull(err error) error {
 	return err
 }
 
-// checkFreeSpace returns an error of a full disk where it is known to have none for a segment.
+// checkFreeSpace returns an error that wraps ENOSPC if the disk is known to have no space for
+// another segment.
 func (l *Log) checkFreeSpace() error {
 	if l.cfg.FreeSpace == nil {
 		return nil
@@ -132,7 +137,8 @@ func (l *Log) checkFreeSpace() error {
 	return nil
 }
 
-// createSpareSegment creates a file of zeros. When the disk is full it leaves none behind.
+// createSpareSegment creates a spare segment file that is filled with zeros. If the disk is full,
+// it leaves no file behind.
 func (l *Log) createSpareSegment() error {
 	if err := l.checkFreeSpace(); err != nil {
 		return fmt.Errorf("create raft log segment: %w", err)
@@ -154,8 +160,8 @@ func (l *Log) createSpareSegment() error {
 	return nil
 }
 
-// maintainSpareSegments makes sure of n spare files, as far as the disk has room, and
-// removes what is far too many.
+// maintainSpareSegments creates spare segments until there are n or the disk is full. It deletes
+// spare segments in excess of maxSpareSegments.
 func (l *Log) maintainSpareSegments(n int) error {
 	for len(l.spareSegments) < n {
 		if err := l.createSpareSegment(); vfs.IsDiskFull(err) {
@@ -175,7 +181,7 @@ func (l *Log) maintainSpareSegments(n int) error {
 	return nil
 }
 
-// openSegmentFiles opens all segment files as spares, in order of their names.
+// openSegmentFiles opens all segment files in name order and adds them to the spare segments.
 func (l *Log) openSegmentFiles() error {
 	names, err := l.cfg.FS.ReadDir(l.cfg.Dir)
 	if err != nil {

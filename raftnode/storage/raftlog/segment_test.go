@@ -6,7 +6,8 @@ import (
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
-// Rule: no file stays without a head, for which every start would read it whole.
+// TestLog_UsesEverySegmentFile checks that every segment file is eventually used. A file that is
+// never used has no batch header, so every Open would read it in full.
 func TestLog_UsesEverySegmentFile(t *testing.T) {
 	cfg := testConfig(vfstest.New(1))
 	for start := range 3 {

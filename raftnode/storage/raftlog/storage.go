@@ -12,20 +12,22 @@ import (
 	"redhen/provision/ident"
 )
 
-// Storage is one shard's log as raft reads it: only what is durable. All methods
-// are safe for concurrent use. An entry that can no longer be read as written gives an error that wraps
-// ErrDamaged; raft panics on it, and the next Open says the same.
+// Storage implements raft.Storage for one shard. It exposes only durable entries. All methods are
+// safe for concurrent use.
+//
+// Reading an entry that has become corrupt returns an error that wraps ErrDamaged. Raft panics on
+// that error, and the next Open reports the same corruption.
 type Storage struct {
 	log   *Log
 	shard ident.ShardID
 
-	// Guarded by log.mu.
+	// The fields below are guarded by log.mu.
 	hasData      bool
 	hardState    hardState
 	baseIndex    uint64 // index before the first entry
 	baseTerm     uint64
-	slots        []entrySlot // of base+1, base+2, …
-	cachedCount  int         // that many last slots have their entry
+	slots        []entrySlot // for the entries baseIndex+1, baseIndex+2, …
+	cachedCount  int         // number of trailing slots that hold their entry
 	cachedBytes  int
 	confState    *raftpb.ConfState
 	snapshotFunc func() (*raftpb.Snapshot, error)
@@ -35,38 +37,42 @@ var _ raft.Storage = (*Storage)(nil)
 
 type hardState struct{ term, vote, commit uint64 }
 
-// entrySlot is where one entry is.
+// entrySlot holds the location and term of one entry, and the entry itself while it is cached.
 type entrySlot struct {
 	segment     *segment
-	cachedEntry *raftpb.Entry // nil when only on disk
+	cachedEntry *raftpb.Entry // nil if the entry is only on disk
 	term        uint64
 	recordLocation
 }
 
-// SetConfState sets what InitialState returns; the state machine knows it, the log does not.
+// SetConfState sets the ConfState that InitialState returns. The state machine stores the
+// ConfState; the log does not.
 func (s *Storage) SetConfState(cs *raftpb.ConfState) {
 	s.log.mu.Lock()
 	defer s.log.mu.Unlock()
 	s.confState = proto.Clone(cs).(*raftpb.ConfState)
 }
 
-// SetSnapshotFunc sets what makes snapshots. It is called without a lock held.
+// SetSnapshotFunc sets the function that Snapshot calls to create a snapshot. The function is
+// called without any lock held.
 func (s *Storage) SetSnapshotFunc(fn func() (*raftpb.Snapshot, error)) {
 	s.log.mu.Lock()
 	defer s.log.mu.Unlock()
 	s.snapshotFunc = fn
 }
 
-// RaiseCommitIndex raises the commit index that InitialState returns, at most to the last
-// entry. What the state machine has applied durably was committed, but the log may not know: see Submit. Call it before raft
-// starts, or raft panics when its Config.Applied is larger.
+// RaiseCommitIndex raises the commit index that InitialState returns to index, but not beyond the
+// last entry. Every entry that the state machine has applied durably was committed, but the log may
+// not have stored that commit index (see Submit). Call this method before starting Raft, which
+// panics if its Config.Applied exceeds the commit index.
 func (s *Storage) RaiseCommitIndex(index uint64) {
 	s.log.mu.Lock()
 	defer s.log.mu.Unlock()
 	s.hardState.commit = max(s.hardState.commit, min(index, s.lastIndexLocked()))
 }
 
-// InitialState returns the durable hard state, nil when there is none, and what SetConfState set.
+// InitialState returns the durable hard state, or nil if there is none, and the ConfState that was
+// set with SetConfState.
 func (s *Storage) InitialState() (*raftpb.HardState, *raftpb.ConfState, error) {
 	s.log.mu.RLock()
 	defer s.log.mu.RUnlock()
@@ -79,21 +85,23 @@ func (s *Storage) InitialState() (*raftpb.HardState, *raftpb.ConfState, error) {
 	return &raftpb.HardState{Term: &h.term, Vote: &h.vote, Commit: &h.commit}, conf, nil
 }
 
-// FirstIndex returns the index after the last compacted one or the snapshot; 1 for an empty log.
+// FirstIndex returns the index that follows the last compacted entry or the snapshot. It returns 1
+// for an empty log.
 func (s *Storage) FirstIndex() (uint64, error) {
 	s.log.mu.RLock()
 	defer s.log.mu.RUnlock()
 	return s.baseIndex + 1, nil
 }
 
-// LastIndex returns the index of the last durable entry, or the one before FirstIndex.
+// LastIndex returns the index of the last durable entry, or FirstIndex-1 if there are no entries.
 func (s *Storage) LastIndex() (uint64, error) {
 	s.log.mu.RLock()
 	defer s.log.mu.RUnlock()
 	return s.lastIndexLocked(), nil
 }
 
-// Term returns the term of the entry at i, also of the one before FirstIndex.
+// Term returns the term of the entry at index i. The term of the entry at FirstIndex-1 is available
+// too.
 func (s *Storage) Term(i uint64) (uint64, error) {
 	s.log.mu.RLock()
 	defer s.log.mu.RUnlock()
@@ -106,8 +114,8 @@ func (s *Storage) Term(i uint64) (uint64, error) {
 	return s.termLocked(i), nil
 }
 
-// Entries returns the entries in [lo, hi), at least one and then as many as
-// together encode to at most maxSize bytes.
+// Entries returns entries from the range [lo, hi). It returns at least one entry, and further
+// entries as long as their total encoded size is at most maxSize bytes.
 func (s *Storage) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 	s.log.mu.RLock()
 	defer s.log.mu.RUnlock()
@@ -132,7 +140,8 @@ func (s *Storage) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 	return entries, nil
 }
 
-// Snapshot asks what SetSnapshotFunc set, and is temporarily unavailable without.
+// Snapshot calls the function that was set with SetSnapshotFunc. If none is set, it returns
+// raft.ErrSnapshotTemporarilyUnavailable.
 func (s *Storage) Snapshot() (*raftpb.Snapshot, error) {
 	s.log.mu.RLock()
 	fn := s.snapshotFunc
@@ -152,7 +161,8 @@ func (s *Storage) termLocked(i uint64) uint64 {
 	return s.slots[i-s.baseIndex-1].term
 }
 
-// readEntry returns the entry at i, which exists; log.mu is held.
+// readEntry returns the entry at index i from the cache or from disk. The entry must exist, and the
+// caller must hold log.mu.
 func (s *Storage) readEntry(i uint64) (*raftpb.Entry, error) {
 	slot := s.slots[i-s.baseIndex-1]
 	if slot.cachedEntry != nil {
@@ -172,13 +182,14 @@ func (s *Storage) readEntry(i uint64) (*raftpb.Entry, error) {
 
 var errEntryGap = errors.New("entries leave a gap")
 
-// applyRecord does what a record says; log.mu is held. For an entry, at is its place.
+// applyRecord applies a record to the shard's in-memory state. If the record is an entry, slot is
+// its location. The caller must hold log.mu.
 func (s *Storage) applyRecord(r *record, slot entrySlot) error {
 	s.hasData = true
 	switch r.Kind {
 	case kindEntry:
 		if r.Index <= s.baseIndex {
-			return nil // compacted meanwhile
+			return nil // the entry was compacted in the meantime
 		}
 		if r.Index > s.lastIndexLocked()+1 {
 			return errEntryGap
@@ -197,18 +208,19 @@ func (s *Storage) applyRecord(r *record, slot entrySlot) error {
 	return nil
 }
 
-// reset makes the storage that of a shard of which the log has nothing. Which log and
-// shard it is of stays: that is read without the lock.
+// reset returns s to the state of a shard for which the log has no data. It leaves the log and
+// shard fields alone, because they are read without the lock.
 func (s *Storage) reset() {
 	s.hasData, s.hardState, s.baseIndex, s.baseTerm = false, hardState{}, 0, 0
 	s.slots, s.cachedCount, s.cachedBytes = nil, 0, 0
 	s.confState, s.snapshotFunc = nil, nil
 }
 
+// appendSlot appends an entry to the shard and keeps the cache within Config.CacheBytes.
 func (s *Storage) appendSlot(slot entrySlot) {
 	slot.segment.liveBytes += int64(slot.size)
 	if slot.cachedEntry == nil {
-		s.evictCachedEntries(s.cachedCount) // the cached ones are always the last ones
+		s.evictCachedEntries(s.cachedCount) // the cached entries must always be the last ones
 		s.slots = append(s.slots, slot)
 		return
 	}
@@ -220,7 +232,7 @@ func (s *Storage) appendSlot(slot entrySlot) {
 	}
 }
 
-// evictCachedEntries drops the n oldest entries in memory.
+// evictCachedEntries removes the n oldest cached entries from memory.
 func (s *Storage) evictCachedEntries(n int) {
 	for range n {
 		slot := &s.slots[len(s.slots)-s.cachedCount]
@@ -230,7 +242,7 @@ func (s *Storage) evictCachedEntries(n int) {
 	}
 }
 
-// truncateFrom drops the entries from index on.
+// truncateFrom drops the entries at and after index.
 func (s *Storage) truncateFrom(index uint64) {
 	for s.lastIndexLocked() >= index && len(s.slots) > 0 {
 		slot := &s.slots[len(s.slots)-1]
@@ -244,7 +256,7 @@ func (s *Storage) truncateFrom(index uint64) {
 	}
 }
 
-// compactThrough drops the entries up to index.
+// compactThrough drops the entries up to and including index.
 func (s *Storage) compactThrough(index uint64) {
 	if index <= s.baseIndex {
 		return

@@ -14,30 +14,31 @@ import (
 	"redhen/provision/ident"
 )
 
-// stagedRecord is a record that waits to take effect.
+// stagedRecord is a record that has been added to the pending batch but not yet applied to its
+// Storage.
 type stagedRecord struct {
 	record
 	entry       *raftpb.Entry
-	recordIndex int // its number in the batch
+	recordIndex int // index of the record in the batch
 }
 
-// stagedShardState is a shard's log as it will be after the batch that is being built.
+// stagedShardState is the state that a shard's log will have after the pending batch is applied.
 type stagedShardState struct {
 	baseIndex, lastIndex uint64
 	hardState            hardState
 }
 
-// diskFullRetryInterval is how often is looked whether a full disk has room again.
+// diskFullRetryInterval is the time between attempts to write a batch while the disk is full.
 const diskFullRetryInterval = time.Second
 
-// diskFullError is why a batch was not begun: the disk has no room for a segment. Nothing
-// was touched, and the batch may be tried again.
+// diskFullError indicates that a batch was not written because the disk has no space for a segment.
+// The log was not modified, so the batch may be retried.
 type diskFullError struct{ error }
 
-// Unwrap returns the disk's error.
+// Unwrap returns the underlying file system error.
 func (e diskFullError) Unwrap() error { return e.error }
 
-// drainQueue commits until nothing is queued.
+// drainQueue commits batches until the write queue is empty.
 func (l *Log) drainQueue(ctx context.Context) error {
 	for {
 		ws := l.dequeueWrites()
@@ -50,8 +51,8 @@ func (l *Log) drainQueue(ctx context.Context) error {
 	}
 }
 
-// commitBatchWithRetry commits, and waits before it as long as the disk is full. When ctx
-// ends meanwhile, the writes are answered as those of a log that stops.
+// commitBatchWithRetry commits ws as one batch, and retries for as long as the disk is full. If ctx
+// is done while it waits, the writes fail with ErrStopped.
 func (l *Log) commitBatchWithRetry(ctx context.Context, ws []Write) error {
 	defer l.diskFull.Store(false)
 	for {
@@ -78,14 +79,15 @@ func (l *Log) commitBatchWithRetry(ctx context.Context, ws []Write) error {
 	}
 }
 
-// failWrites tells writes that the log stops.
+// failWrites fails each write with an error that wraps both ErrStopped and err.
 func failWrites(ws []Write, err error) {
 	for _, w := range ws {
 		w.reportResult(fmt.Errorf("%w: %w", ErrStopped, err))
 	}
 }
 
-// dequeueWrites takes the writes of the next batch: one, and more while they are small.
+// dequeueWrites removes the writes for the next batch from the queue. It takes the first write, and
+// further writes until the batch reaches targetBatchBytes.
 func (l *Log) dequeueWrites() []Write {
 	l.queueMu.Lock()
 	defer l.queueMu.Unlock()
@@ -104,8 +106,9 @@ func (l *Log) dequeueWrites() []Write {
 	return ws
 }
 
-// commitBatch makes the writes durable with one write and one sync, then visible, then
-// answers them. An error means that the log stops; but for diskFullError, which answers nobody.
+// commitBatch makes ws durable with one write and one sync, then makes the changes visible in
+// Storage, and then reports each write's result. If it returns an error, the log must stop. The
+// exception is a diskFullError, in which case no result has been reported.
 func (l *Log) commitBatch(ws []Write) error {
 	l.pendingBatch.reset()
 	staged, errs, mustSync := l.stageWrites(ws)
@@ -126,12 +129,13 @@ func (l *Log) commitBatch(ws []Write) error {
 	return nil
 }
 
-// stageWrites puts the records of all valid writes into l.buf. must says that they have to be synced.
+// stageWrites validates ws and adds the records of all valid writes to l.pendingBatch. The result
+// errs has one element per write, and mustSync reports whether the batch has to be synced.
 func (l *Log) stageWrites(ws []Write) (staged []stagedRecord, errs []error, mustSync bool) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	for _, id := range slices.Sorted(maps.Keys(l.unsyncedHardStates)) {
-		l.pendingBatch.addRecord(l.shards[id].hardState.toRecord(id)) // in force already
+		l.pendingBatch.addRecord(l.shards[id].hardState.toRecord(id)) // already applied in memory
 	}
 	states := map[ident.ShardID]stagedShardState{}
 	errs = make([]error, len(ws))
@@ -161,7 +165,8 @@ func (h hardState) toRecord(id ident.ShardID) record {
 	return record{Kind: kindHardState, Shard: id, Term: h.term, Vote: h.vote, Commit: h.commit}
 }
 
-// addWrite checks that w continues the view, and returns its records.
+// addWrite checks that w is a valid continuation of the shard's log, updates v, and returns the
+// records for w.
 func (v *stagedShardState) addWrite(w Write) ([]stagedRecord, error) {
 	if w.Shard == 0 {
 		return nil, fmt.Errorf("%w: no shard", ErrInvalidWrite)
@@ -184,7 +189,7 @@ func (v *stagedShardState) addWrite(w Write) ([]stagedRecord, error) {
 		case e.GetIndex() == 0 || size > MaxWriteBytes:
 			return nil, fmt.Errorf("%w: entry %d, %d bytes", ErrInvalidWrite, e.GetIndex(), size)
 		case e.GetIndex() <= v.baseIndex:
-			continue // in the snapshot already
+			continue // the snapshot already covers this entry
 		}
 		v.lastIndex = e.GetIndex()
 		staged = append(staged, stagedRecord{record: newEntryRecord(kindEntry, w.Shard, e), entry: e})
@@ -196,8 +201,9 @@ func (v *stagedShardState) addWrite(w Write) ([]stagedRecord, error) {
 	return staged, nil
 }
 
-// applyStagedRecords lets the operations take effect. Those of a batch that was not synced
-// are hard states that the next one takes along.
+// applyStagedRecords applies the staged records to the Storage of their shards. A batch that was
+// not synced contains only hard states. Their shards are marked so that the next batch includes
+// those hard states.
 func (l *Log) applyStagedRecords(staged []stagedRecord, synced bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -213,16 +219,17 @@ func (l *Log) applyStagedRecords(staged []stagedRecord, synced bool) {
 			slot.recordLocation = l.pendingBatch.locations[o.recordIndex]
 		}
 		if err := l.shardStorageLocked(o.Shard).applyRecord(&o.record, slot); err != nil {
-			panic(fmt.Sprintf("shard %v index %d: %v", o.Shard, o.Index, err)) // stage has checked
+			panic(fmt.Sprintf("shard %v index %d: %v", o.Shard, o.Index, err)) // stageWrites has validated the record
 		}
 	}
 }
 
-// appendPendingBatch writes and syncs l.buf behind the newest batch, in a fresh segment when there is no room. A batch that
-// is larger than a segment makes its file larger.
+// appendPendingBatch writes l.pendingBatch after the newest batch and syncs it. It rotates to a new
+// segment if the batch does not fit into the active one. If the batch is larger than a segment, the
+// segment file grows.
 func (l *Log) appendPendingBatch() error {
 	if l.activeSegment.endOffset+l.pendingBatch.paddedSize() > l.activeSegment.size {
-		if l.activeSegment.endOffset > l.checkpointEnd { // else it is fresh: the batch alone is too large
+		if l.activeSegment.endOffset > l.checkpointEnd { // otherwise the segment is new and the batch is oversized
 			if err := l.rotate(logPosition{l.activeSegment.seq, l.activeSegment.endOffset}); err != nil {
 				return err
 			}
@@ -235,7 +242,8 @@ func (l *Log) appendPendingBatch() error {
 	return l.writeAndSyncBatch(l.activeSegment, &l.pendingBatch, logPosition{l.activeSegment.seq, l.activeSegment.endOffset})
 }
 
-// writeAndSyncBatch writes a batch to the end of a segment and syncs it. synced is what it states.
+// writeAndSyncBatch writes a batch at the end of segment s and syncs it. The batch header records
+// synced as its synced position.
 func (l *Log) writeAndSyncBatch(s *segment, b *batchBuilder, synced logPosition) error {
 	crc := b.seal(batchHeader{segmentID: s.id, segmentSeq: s.seq, offset: s.endOffset, syncedPos: synced, prevCRC: s.lastCRC})
 	if _, err := s.file.WriteAt(b.buf, s.endOffset); err != nil {
@@ -250,7 +258,8 @@ func (l *Log) writeAndSyncBatch(s *segment, b *batchBuilder, synced logPosition)
 	return nil
 }
 
-// writeSyncMarker writes a last batch, so that the one before is stated synced.
+// writeSyncMarker writes a final batch whose header records that the previous batch was synced. The
+// batch also stores any unsynced hard states. If there is nothing to record, nothing is written.
 func (l *Log) writeSyncMarker() error {
 	if l.syncMarkerWritten && len(l.unsyncedHardStates) == 0 {
 		return nil
@@ -265,7 +274,7 @@ func (l *Log) writeSyncMarker() error {
 	return nil
 }
 
-// carriedEntry is an entry that a checkpoint copies.
+// carriedEntry is a live entry that a checkpoint copies into the new segment.
 type carriedEntry struct {
 	storage     *Storage
 	index       uint64
@@ -273,9 +282,10 @@ type carriedEntry struct {
 	recordIndex int
 }
 
-// rotate goes on in a fresh segment: it writes the checkpoint, syncs it, and only
-// then counts the segments that it does not list as spare. What is in the newest
-// segment behind the position known synced is carried.
+// rotate switches the log to a new segment. It writes and syncs the checkpoint, and only then turns
+// the segments that the checkpoint does not list into spares. The argument is the position up to
+// which the log is known to be synced. Live entries of the active segment beyond that position are
+// carried forward.
 func (l *Log) rotate(synced logPosition) error {
 	syncedEnd := int64(0)
 	if l.activeSegment != nil && l.activeSegment.seq == synced.segmentSeq {
@@ -299,14 +309,15 @@ func (l *Log) rotate(synced logPosition) error {
 	return l.maintainSpareSegments(2)
 }
 
-// activateSegment makes next the newest segment after its checkpoint was synced.
+// activateSegment makes next the active segment after its checkpoint has been synced. It updates
+// the locations of the carried entries and turns the unlisted segments into spares.
 func (l *Log) activateSegment(next *segment, carried []carriedEntry, listed map[*segment]bool, locations []recordLocation) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, c := range carried {
 		s := c.storage
 		if c.index <= s.baseIndex {
-			continue // compacted meanwhile
+			continue // the entry was compacted in the meantime
 		}
 		slot := &s.slots[c.index-s.baseIndex-1]
 		slot.segment.liveBytes -= int64(slot.size)
@@ -329,10 +340,12 @@ func (l *Log) activateSegment(next *segment, carried []carriedEntry, listed map[
 	}
 	l.retainedSegments, l.activeSegment, l.checkpointEnd = keep, next, next.endOffset
 	slices.SortFunc(l.spareSegments, func(a, b *segment) int { return cmp.Compare(a.name, b.name) })
-	clear(l.unsyncedHardStates) // the checkpoint has all hard states
+	clear(l.unsyncedHardStates) // the checkpoint contains all hard states
 }
 
-// buildCheckpoint builds the first batch of a segment. It returns what it carries, and the segments it lists.
+// buildCheckpoint builds the first batch of a new segment in b. It returns the entries that the
+// checkpoint carries forward and the segments that it lists. The active segment is known to be
+// synced up to the offset syncedEnd.
 func (l *Log) buildCheckpoint(b *batchBuilder, syncedEnd int64) ([]carriedEntry, map[*segment]bool, error) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -364,8 +377,10 @@ func (l *Log) buildCheckpoint(b *batchBuilder, syncedEnd int64) ([]carriedEntry,
 	return carried, listed, nil
 }
 
-// chooseRetainedSegments returns the segments whose live entries stay where they are: all but those
-// with the fewest, together at most a quarter of a segment.
+// chooseRetainedSegments returns the segments whose live entries stay in place. It leaves out the
+// segments with the fewest live bytes, up to a total of a quarter of the segment size. It also
+// leaves out a segment that is being evicted, and the active segment if none of it is known to be
+// synced.
 func (l *Log) chooseRetainedSegments(syncedEnd int64) map[*segment]bool {
 	listed := map[*segment]bool{}
 	candidates := slices.Clone(l.retainedSegments)

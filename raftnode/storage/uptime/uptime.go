@@ -1,5 +1,5 @@
-// Package uptime counts for how long a box has run in all, durably: a clock that
-// stands still while the box is off, and that no jump of the wall clock moves.
+// Package uptime keeps a durable count of the total time for which a box has been running. The
+// count pauses while the box is off, and jumps of the wall clock do not affect it.
 package uptime
 
 import (
@@ -16,35 +16,35 @@ import (
 
 const (
 	tickInterval = time.Minute
-	saveInterval = 10 * time.Minute           // so much is lost when the power goes
-	maxUptime    = 100 * 365 * 24 * time.Hour // that a box may have run
+	saveInterval = 10 * time.Minute           // a power cut loses at most this much
+	maxUptime    = 100 * 365 * 24 * time.Hour // a larger stored value is invalid
 )
 
-// Clock tells the running time. Its methods are safe for concurrent use.
+// Clock reports the cumulative uptime of a box. Its methods are safe for concurrent use.
 type Clock struct {
 	path         string
 	log          *slog.Logger
 	uptimeMillis atomic.Int64
 }
 
-// Open takes the clock up where the file at path left it; without one, or with one
-// that is no clock, it begins at zero.
+// Open returns a Clock that continues from the value stored in the state file at path. If the file
+// is missing or invalid, the Clock starts at zero.
 func Open(path string, log *slog.Logger) *Clock {
 	c := &Clock{path: path, log: log}
 	b, err := atomicfile.ReadWithBackup(path, 8)
 	if len(b) == 8 && binary.BigEndian.Uint64(b) <= uint64(maxUptime.Milliseconds()) {
 		c.uptimeMillis.Store(int64(binary.BigEndian.Uint64(b)))
 	} else if !errors.Is(err, fs.ErrNotExist) {
-		log.Warn("running time unreadable, begun anew", "err", err) // whatever waits for it waits longer
+		log.Warn("running time unreadable, begun anew", "err", err) // pending deadlines are only delayed
 	}
 	return c
 }
 
-// Now returns the milliseconds that the box has run, in steps of a minute.
+// Now returns the cumulative uptime in milliseconds. The value advances once a minute.
 func (c *Clock) Now() int64 { return c.uptimeMillis.Load() }
 
-// Run counts until ctx ends, and returns nil. No step counts for more than two,
-// however long the machine slept.
+// Run advances the clock until ctx is done, then saves it and returns nil. One tick adds at most
+// two tick intervals, however long the machine was suspended.
 func (c *Clock) Run(ctx context.Context) error {
 	tick := time.NewTicker(tickInterval)
 	defer tick.Stop()
@@ -68,6 +68,6 @@ func (c *Clock) Run(ctx context.Context) error {
 
 func (c *Clock) save() {
 	if err := atomicfile.WriteWithBackup(c.path, binary.BigEndian.AppendUint64(nil, uint64(c.Now()))); err != nil {
-		c.log.Warn("running time", "err", err) // some minutes are not counted
+		c.log.Warn("running time", "err", err) // a few minutes may go uncounted
 	}
 }

@@ -15,7 +15,7 @@ func openTestClock(t *testing.T, path string) *Clock {
 	return Open(path, slog.New(slog.DiscardHandler))
 }
 
-// runClockFor runs the clock for a time, and ends it as a planned stop does.
+// runClockFor runs the clock for the duration d and then stops it cleanly.
 func runClockFor(t *testing.T, c *Clock, d time.Duration) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
@@ -27,7 +27,8 @@ func runClockFor(t *testing.T, c *Clock, d time.Duration) {
 	}
 }
 
-// Only the time for which the box runs counts, and it is kept.
+// TestClock_PersistsUptimeAcrossRestarts checks that the clock counts only the time for which the
+// box runs, and that the count survives a restart.
 func TestClock_PersistsUptimeAcrossRestarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "running")
@@ -41,7 +42,8 @@ func TestClock_PersistsUptimeAcrossRestarts(t *testing.T) {
 	})
 }
 
-// When the power goes, ten minutes at most are not counted, and none too many.
+// TestClock_PowerCutLosesAtMostTenMinutes checks that a power cut loses at most ten minutes of
+// uptime and never adds any.
 func TestClock_PowerCutLosesAtMostTenMinutes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "running")
@@ -59,7 +61,8 @@ func TestClock_PowerCutLosesAtMostTenMinutes(t *testing.T) {
 	})
 }
 
-// A file that is no clock begins anew: what waits for the clock waits longer.
+// TestOpen_StartsAtZeroWithInvalidFile checks that an invalid state file resets the clock to zero.
+// Anything that waits for an uptime deadline then waits longer.
 func TestOpen_StartsAtZeroWithInvalidFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "running")
 	for _, b := range [][]byte{nil, []byte("soon"), make([]byte, 100), {0xff, 0, 0, 0, 0, 0, 0, 0}, {0, 1, 0, 0, 0, 0, 0, 0}} {

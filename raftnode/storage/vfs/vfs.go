@@ -1,5 +1,5 @@
-// Package vfs is the few file operations that redhen's own formats are built
-// on, as an interface, so that a test can cut the power between any two of them.
+// Package vfs defines interfaces for the few file operations on which redhen's own storage formats
+// are built. A test can substitute a simulated disk and cut the power between any two operations.
 package vfs
 
 import (
@@ -12,30 +12,34 @@ import (
 	"time"
 )
 
-// FS is a place for files. Names are slash-separated paths; all methods are safe
-// for concurrent use. Errors wrap fs.ErrNotExist, fs.ErrExist and syscall.ENOSPC as the os package's do.
+// FS is a file system. Names are slash-separated paths. All methods are safe for concurrent use.
+// Errors wrap fs.ErrNotExist, fs.ErrExist and syscall.ENOSPC in the same way as those of package
+// os.
 type FS interface {
-	// OpenFile opens a file; flag is os.O_RDONLY or os.O_RDWR, with os.O_CREATE, os.O_EXCL, os.O_TRUNC.
+	// OpenFile opens a file. The flag is os.O_RDONLY or os.O_RDWR, optionally combined with
+	// os.O_CREATE, os.O_EXCL and os.O_TRUNC.
 	OpenFile(name string, flag int) (File, error)
-	// Rename replaces newname by oldname. It is durable after SyncDir of both directories.
+	// Rename renames oldname to newname, replacing any existing file. The rename is durable once
+	// SyncDir has been called for both directories.
 	Rename(oldname, newname string) error
-	// Remove removes a file. It is durable after SyncDir of its directory.
+	// Remove removes a file. The removal is durable once SyncDir has been called for the file's
+	// directory.
 	Remove(name string) error
-	// ReadDir returns the sorted base names in a directory.
+	// ReadDir returns the sorted base names of the entries in a directory.
 	ReadDir(name string) ([]string, error)
-	// MkdirAll makes a directory and its parents, durable on return.
+	// MkdirAll creates a directory and any missing parents. They are durable when it returns.
 	MkdirAll(name string) error
-	// SyncDir makes creations, renames and removals in a directory durable.
+	// SyncDir makes the creations, renames and removals in a directory durable.
 	SyncDir(name string) error
 }
 
-// File is one open file. WriteAt beyond the end grows it.
+// File is an open file. A WriteAt beyond the end extends the file.
 type File interface {
 	io.ReaderAt
 	io.WriterAt
 	io.Closer
-	// Sync makes the content and the size durable. After an error nothing written
-	// since the last good Sync may be relied on, and a second Sync proves nothing.
+	// Sync makes the file's content and size durable. If Sync fails, nothing written since the last
+	// successful Sync can be relied on, even if a second Sync succeeds.
 	Sync() error
 	// Truncate sets the size in bytes.
 	Truncate(size int64) error
@@ -43,12 +47,13 @@ type File interface {
 	Size() (int64, error)
 }
 
-// IsDiskFull reports whether err says that the disk, or the quota on it, is full.
+// IsDiskFull reports whether err indicates that the disk is full or the disk quota is exhausted.
 func IsDiskFull(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
-// FreeSpace returns how many bytes are free for us on the disk that holds a directory.
+// FreeSpace returns the number of bytes available to unprivileged users on the file system that
+// contains dir.
 func FreeSpace(dir string) (int64, error) {
 	var st syscall.Statfs_t
 	if err := syscall.Statfs(dir, &st); err != nil {
@@ -57,14 +62,14 @@ func FreeSpace(dir string) (int64, error) {
 	return int64(st.Bavail) * int64(st.Bsize), nil
 }
 
-// OS is the operating system's file system.
+// OS implements FS with the operating system's file system.
 type OS struct{}
 
 var _ FS = OS{}
 
 type osFile struct{ *os.File }
 
-// OpenFile opens a file that only its owner may read.
+// OpenFile opens a file. A file that it creates is accessible only to its owner (mode 0600).
 func (OS) OpenFile(name string, flag int) (File, error) {
 	f, err := os.OpenFile(name, flag, 0o600)
 	if err != nil {
@@ -73,13 +78,13 @@ func (OS) OpenFile(name string, flag int) (File, error) {
 	return osFile{f}, nil
 }
 
-// Rename is os.Rename.
+// Rename calls os.Rename.
 func (OS) Rename(oldname, newname string) error { return os.Rename(oldname, newname) }
 
-// Remove is os.Remove.
+// Remove calls os.Remove.
 func (OS) Remove(name string) error { return os.Remove(name) }
 
-// ReadDir returns the sorted base names in a directory.
+// ReadDir returns the sorted base names of the entries in a directory.
 func (OS) ReadDir(name string) ([]string, error) {
 	entries, err := os.ReadDir(name)
 	names := make([]string, len(entries))
@@ -89,7 +94,8 @@ func (OS) ReadDir(name string) ([]string, error) {
 	return names, err
 }
 
-// MkdirAll makes the directory and syncs the parent of each that was missing.
+// MkdirAll creates a directory and any missing parents. It syncs the parent of each directory that
+// it creates.
 func (o OS) MkdirAll(name string) error {
 	if fi, err := os.Stat(name); err == nil && fi.IsDir() {
 		return nil
@@ -116,7 +122,7 @@ func (OS) SyncDir(name string) error {
 	return d.Sync()
 }
 
-// Sync is fdatasync: the content and, when it changed, the size.
+// Sync calls fdatasync, which flushes the content and, if it has changed, the size.
 func (f osFile) Sync() error {
 	for {
 		err := syscall.Fdatasync(int(f.Fd()))
@@ -135,7 +141,8 @@ func (f osFile) Size() (int64, error) {
 	return fi.Size(), nil
 }
 
-// ModTime returns when the file was last written, by the clock on the wall of that moment.
+// ModTime returns the time of the last write to the file, according to the wall clock at the time
+// of that write.
 func (f osFile) ModTime() (time.Time, error) {
 	fi, err := f.Stat()
 	if err != nil {
@@ -144,11 +151,11 @@ func (f osFile) ModTime() (time.Time, error) {
 	return fi.ModTime(), nil
 }
 
-// fadviseDontNeed is POSIX_FADV_DONTNEED of Linux.
+// fadviseDontNeed is the value of POSIX_FADV_DONTNEED on Linux.
 const fadviseDontNeed = 4
 
-// DropCache asks the system to forget what it holds of the file in memory, so that
-// the next read comes from the disk. What others have mapped may stay.
+// DropCache asks the kernel to evict the file from the page cache, so that the next read comes from
+// the disk. Pages that are memory-mapped elsewhere may stay cached.
 func (f osFile) DropCache() error {
 	if _, _, errno := syscall.Syscall6(syscall.SYS_FADVISE64, f.Fd(), 0, 0, fadviseDontNeed, 0, 0); errno != 0 {
 		return errno

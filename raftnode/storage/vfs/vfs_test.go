@@ -23,11 +23,12 @@ func TestIsDiskFull(t *testing.T) {
 	}
 }
 
-// TestOS_CreatesOwnerOnlyFiles guards that nobody else on the machine reads what is stored.
+// TestOS_CreatesOwnerOnlyFiles checks that other users of the machine cannot read the stored files
+// and directories.
 func TestOS_CreatesOwnerOnlyFiles(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "a", "b")
 	var d vfs.OS
-	for range 2 { // again is no error
+	for range 2 { // creating an existing directory is not an error
 		if err := d.MkdirAll(dir); err != nil {
 			t.Fatal(err)
 		}

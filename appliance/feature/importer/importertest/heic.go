@@ -14,8 +14,8 @@ import (
 	"redhen/provision/testtier"
 )
 
-// WriteHEICPhotos writes n photos into a folder, made from so many different pictures that libheif's heif-enc
-// encodes. No two have the same bytes.
+// WriteHEICPhotos writes n HEIC photos into dir. They are based on the given number of distinct
+// images, which libheif's heif-enc encodes. No two files have the same bytes.
 func WriteHEICPhotos(t testing.TB, dir string, n, distinct, width, height int) {
 	t.Helper()
 	testtier.RequireTool(t, "heif-enc")
@@ -31,7 +31,7 @@ func WriteHEICPhotos(t testing.TB, dir string, n, distinct, width, height int) {
 	}
 }
 
-// noisyImage has as much grain as makes a phone's photo large.
+// noisyImage returns an image with enough noise to make its file as large as a phone's photo.
 func noisyImage(seed, width, height int) image.Image {
 	p, grain := image.NewYCbCr(image.Rect(0, 0, width, height), image.YCbCrSubsampleRatio420), rand.New(rand.NewPCG(uint64(seed), 0))
 	for i := range p.Y {

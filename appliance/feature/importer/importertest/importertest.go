@@ -1,4 +1,4 @@
-// Package importertest makes photos and exports for tests.
+// Package importertest generates photos and photo exports for tests.
 package importertest
 
 import (
@@ -15,10 +15,11 @@ import (
 	"time"
 )
 
-// ZipModTime is the time of all files in a Zip.
+// ZipModTime returns the modification time of all files in an archive created by [Zip].
 func ZipModTime() time.Time { return time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC) }
 
-// FakeJPEG returns a JPEG without a picture, whose bytes follow from the seed. Its Exif has the date unless that is zero.
+// FakeJPEG returns a JPEG file that contains no real image. Its bytes are determined by the seed.
+// Its Exif data has the date taken, unless taken is zero.
 func FakeJPEG(seed, size int, taken time.Time) []byte {
 	b := []byte("\xff\xd8")
 	if !taken.IsZero() {
@@ -32,39 +33,41 @@ func FakeJPEG(seed, size int, taken time.Time) []byte {
 	return append(append(b, "\xff\xda\x00\x02"...), noise...)
 }
 
-// TakeoutSidecar returns what a Takeout says of a photo; more are pairs of name and value.
+// TakeoutSidecar returns the JSON sidecar file that Google Takeout writes for a photo. The
+// arguments in more are additional pairs of field name and value.
 func TakeoutSidecar(title string, taken time.Time, more ...any) []byte {
 	stamp := func(t time.Time) any { return map[string]string{"timestamp": strconv.FormatInt(t.Unix(), 10)} }
 	all := map[string]any{"title": title, "photoTakenTime": stamp(taken), "creationTime": stamp(ZipModTime())}
 	for i := 0; i < len(more); i += 2 {
 		all[fmt.Sprint(more[i])] = more[i+1]
 	}
-	b, _ := json.Marshal(all) // of plain values
+	b, _ := json.Marshal(all) // encoding plain values never fails
 	return b
 }
 
-// Zip packs files by deflate, in the order of their names.
+// Zip returns a zip archive of the files, compressed with deflate and sorted by name.
 func Zip(files map[string][]byte) []byte {
 	var b bytes.Buffer
 	z := zip.NewWriter(&b)
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		w, _ := z.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Deflate, Modified: ZipModTime()}) // into memory
+		w, _ := z.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Deflate, Modified: ZipModTime()}) // writing to memory never fails
 		w.Write(files[name])
 	}
 	z.Close()
 	return b.Bytes()
 }
 
-// TakeoutPhoto is one photo of a Takeout, and what only its note tells.
+// TakeoutPhoto is one photo of a generated Takeout, with the metadata that only its sidecar has.
 type TakeoutPhoto struct {
 	Bytes     []byte
 	TakenAt   time.Time
 	Favourite bool
-	InAlbum   bool // it is in the album "Summer", too
+	InAlbum   bool // the photo is also in the album "Summer"
 }
 
-// Takeout returns n photos of about a size with odd names, in three zips that are named as Google
-// does it. No note lies in the part of its photo.
+// Takeout generates a Google Takeout export of n photos of roughly the given size, with unusual
+// names. The export consists of three zip files that are named as Google names them. No sidecar is
+// in the same zip file as its photo.
 func Takeout(n, size int) (zips map[string][]byte, shots []TakeoutPhoto) {
 	parts := [3]map[string][]byte{{}, {}, {"Takeout/Google Photos/Summer/metadata.json": []byte(`{"title":"Summer","access":"protected"}`)}}
 	nameCounts := map[string]int{}
@@ -100,7 +103,8 @@ func unusualName(i int) string {
 	return name + ".jpg"
 }
 
-// takeoutFileNames returns the names of the files of a photo and of its note, when so many had that name before.
+// takeoutFileNames returns the file names that Google gives to a photo and its sidecar. The
+// argument before is the number of earlier photos with the same name.
 func takeoutFileNames(title string, supplemental bool, before int) (photo, sidecarName string) {
 	cut := func(s string, n int) string { return string([]rune(s)[:min(n, len([]rune(s)))]) }
 	title = strings.NewReplacer("&", "_", "?", "_", "'", "_", "<", "_", ">", "_").Replace(title)

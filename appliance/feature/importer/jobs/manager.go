@@ -1,5 +1,5 @@
-// Package jobs does the imports that a box carries out itself: one for each person, one
-// at a time, and on after a restart.
+// Package jobs runs the photo imports that a box performs itself. Each user has at most one job.
+// Jobs run one at a time and resume after a restart.
 package jobs
 
 import (
@@ -21,113 +21,116 @@ import (
 	"redhen/provision/ident"
 )
 
-// Disk is one that is open for reading.
+// Disk is a removable disk that is open for reading.
 type Disk interface {
 	sourcefs.Source
 	io.Closer
-	// IsPluggedIn reports whether it is still plugged in.
+	// IsPluggedIn reports whether the disk is still plugged in.
 	IsPluggedIn() bool
 }
 
-// ErrDiskUnreadable says that a disk is there and cannot be opened.
+// ErrDiskUnreadable means that a disk is plugged in but cannot be opened.
 var ErrDiskUnreadable = errors.New("the disk cannot be read")
 
-// Config is what a Porter needs; all but the last two.
+// Config configures a [Manager]. All fields except Now and Logger are required.
 type Config struct {
-	// StateFile remembers the imports to which somebody said yes.
+	// StateFile is the path of the file that stores the confirmed imports.
 	StateFile string
 	// OpenSpace returns an account's view of a space.
 	OpenSpace func(ctx context.Context, account ident.AccountID, name string) (*space.FS, error)
-	// OpenDisk opens a disk; fs.ErrNotExist when it is not plugged in.
+	// OpenDisk opens a disk. It returns fs.ErrNotExist if the disk is not plugged in.
 	OpenDisk func(id string) (Disk, error)
-	Now      func() time.Time // in the zone of the box; nil: time.Now
-	Logger   *slog.Logger     // nil: none
+	Now      func() time.Time // in the box's time zone; nil means time.Now
+	Logger   *slog.Logger     // nil discards the log
 }
 
-// Request says what is to be brought, and for whom.
+// Request specifies what to import and for which user.
 type Request struct {
 	Account ident.AccountID `json:"account"`
 	Space   string          `json:"space"`
-	// Title is what people call the source, Lang the language of the report.
+	// Title is the display name of the source. Lang is the language of the report.
 	Title string `json:"title"`
 	Lang  string `json:"lang"`
-	// DiskID is the source; empty: the Names, which are paths of the space.
+	// DiskID identifies the source disk. If it is empty, the source consists of Paths, which are
+	// paths in the space.
 	DiskID string   `json:"disk,omitempty"`
 	Paths  []string `json:"names,omitempty"`
 }
 
-// Stage is how far a job is.
+// Stage is the state of a job.
 type Stage string
 
-// The stages.
+// The stages of a job.
 const (
 	StageScanning             Stage = "looking"
-	StageAwaitingConfirmation Stage = "asking" // for a yes
-	StageScanFailed           Stage = "failed" // to look; see Job.Err
+	StageAwaitingConfirmation Stage = "asking" // waits for the user to confirm
+	StageScanFailed           Stage = "failed" // the scan failed; see Job.Err
 	StageCopying              Stage = "copying"
-	StageNoSpace              Stage = "full"   // it goes on when there is room,
-	StageDiskGone             Stage = "gone"   // when the disk is back,
-	StagePaused               Stage = "paused" // or in a while; see Job.Err
+	StageNoSpace              Stage = "full"   // resumes when there is free space
+	StageDiskGone             Stage = "gone"   // resumes when the disk is plugged in again
+	StagePaused               Stage = "paused" // resumes after a delay; see Job.Err
 	StageStopped              Stage = "stopped"
 	StageDone                 Stage = "done"
 	StageUndoing              Stage = "undoing"
 	StageUndone               Stage = "undone"
 )
 
-// IsActive reports whether the job goes on by itself.
+// IsActive reports whether a job in this stage continues without any action by the user.
 func (s Stage) IsActive() bool {
 	return slices.Contains([]Stage{StageScanning, StageCopying, StageNoSpace, StageDiskGone, StagePaused, StageUndoing}, s)
 }
 
-// Job is an order, and what became of it.
+// Job is an import request together with its progress and result.
 type Job struct {
 	Request
 	Stage Stage          `json:"stage"`
 	Stats importer.Stats `json:"tally"`
-	// ContentID is what the source had when it was looked at.
+	// ContentID identifies the contents of the source at the time of the scan.
 	ContentID importer.ID `json:"content"`
-	// UnreadableFiles are the first few that could not be read.
+	// UnreadableFiles lists the first few files that could not be read.
 	UnreadableFiles []importer.SkippedFile `json:"unread,omitempty"`
-	// ZipETags are those among the person's files that were brought in, and their ETags.
+	// ZipETags maps the imported zip files that are among the user's own files to their ETags.
 	ZipETags   map[string]string   `json:"zips,omitempty"`
-	ReportPath string              `json:"report,omitempty"` // its path
+	ReportPath string              `json:"report,omitempty"` // path of the report file
 	UndoResult importer.UndoResult `json:"undone,omitzero"`
-	// ResultSeenAt is when the person was first shown that it is Done or Undone.
+	// ResultSeenAt is when the user was first shown that the job had reached StageDone or
+	// StageUndone.
 	ResultSeenAt time.Time `json:"seen,omitzero"`
 
-	// Queued says that somebody else's goes first, Comparing that it is being found out what has come.
+	// Queued is true while another user's job is running. Comparing is true while the source is
+	// being scanned to find out what has already been imported.
 	Queued    bool `json:"-"`
 	Comparing bool `json:"-"`
-	// TimeRemaining is how long the copying will take; zero: not known.
+	// TimeRemaining is the estimated time until the copy finishes, or zero if it is unknown.
 	TimeRemaining time.Duration `json:"-"`
 	Err           error         `json:"-"`
 }
 
-// scheduledJob is a Job as the Porter keeps it.
+// scheduledJob is a [Job] with the Manager's scheduling state.
 type scheduledJob struct {
 	Job
-	retryAt       time.Time // it is not tried before
-	requiredBytes int64     // room, in bytes, without which it is not tried
+	retryAt       time.Time // earliest time of the next attempt
+	requiredBytes int64     // free space needed before the next attempt
 }
 
-// Manager has the jobs. It is safe for concurrent use.
+// Manager holds the import jobs and runs them. It is safe for concurrent use.
 type Manager struct {
 	cfg  Config
 	wake chan struct{} // capacity 1
 
-	mu           sync.Mutex // guards what follows, and the jobs
+	mu           sync.Mutex // guards the fields below and the jobs themselves
 	jobs         []*scheduledJob
 	active       *scheduledJob
-	cancelActive func() // ends the work on active
+	cancelActive func() // cancels the work on the active job
 
-	planCache cachedPlan // Run's alone
+	planCache cachedPlan // used only by Run
 }
 
-// maxStateFileBytes bounds the file, in bytes.
+// maxStateFileBytes limits the size of the state file.
 const maxStateFileBytes = 4 << 20
 
-// Open returns a Porter with the jobs that its file has. One that cannot be read has none: to
-// order an import again loses nothing.
+// Open returns a Manager with the jobs from its state file. If the file cannot be read, the Manager
+// starts without jobs. Nothing is lost, because the user can request the import again.
 func Open(cfg Config) *Manager {
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	if cfg.Now == nil {
@@ -149,7 +152,8 @@ func Open(cfg Config) *Manager {
 	return p
 }
 
-// saveState writes the file; the caller holds mu. Without it a job goes on until the box stops.
+// saveState writes the state file. The caller must hold mu. If the write fails, the jobs still run
+// until the box stops.
 func (p *Manager) saveState() {
 	var jobs []Job
 	for _, j := range p.jobs {
@@ -175,7 +179,7 @@ func (p *Manager) findJob(account ident.AccountID) *scheduledJob {
 	return nil
 }
 
-// JobForUser returns a person's job, false when they have none.
+// JobForUser returns the user's job, or false if the user has none.
 func (p *Manager) JobForUser(account ident.AccountID) (Job, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -188,7 +192,8 @@ func (p *Manager) JobForUser(account ident.AccountID) (Job, bool) {
 	return snapshot, true
 }
 
-// updateJob lets fn change a person's job, which is nil when they have none, and has it worked on.
+// updateJob calls fn with the user's job, or with nil if the user has none. If fn returns true,
+// updateJob saves the jobs and wakes Run.
 func (p *Manager) updateJob(account ident.AccountID, fn func(*scheduledJob) bool) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -207,7 +212,8 @@ func (p *Manager) removeJob(j *scheduledJob) {
 	p.jobs = slices.DeleteFunc(p.jobs, func(k *scheduledJob) bool { return k == j })
 }
 
-// replaceJob puts a job in the place of the person's last one; false while that is busy.
+// replaceJob replaces the user's previous job with a new one. It returns false if the previous job
+// is still active.
 func (p *Manager) replaceJob(next Job) bool {
 	return p.updateJob(next.Account, func(j *scheduledJob) bool {
 		if j != nil && j.Stage.IsActive() {
@@ -219,17 +225,19 @@ func (p *Manager) replaceJob(next Job) bool {
 	})
 }
 
-// StartScan has a source looked at; false while the person has a job that is busy.
+// StartScan queues a scan of the source. It returns false if the user has an active job.
 func (p *Manager) StartScan(o Request) bool {
 	return p.replaceJob(Job{Request: o, Stage: StageScanning})
 }
 
-// StartUndo has what came with an import removed; false while the person has a job that is busy.
+// StartUndo queues the deletion of the files that an import created. It returns false if the user
+// has an active job.
 func (p *Manager) StartUndo(o Request, id importer.ID) bool {
 	return p.replaceJob(Job{Request: o, Stage: StageUndoing, Stats: importer.Stats{ID: id}})
 }
 
-// Confirm has brought in what was looked at, or goes on with what was stopped; false if that is not what id names.
+// Confirm starts copying a scanned source or resumes a stopped import. It returns false unless id
+// identifies such an import.
 func (p *Manager) Confirm(account ident.AccountID, id importer.ID) bool {
 	return p.updateJob(account, func(j *scheduledJob) bool {
 		if j == nil || j.Stats.ID != id || j.Stage != StageAwaitingConfirmation && j.Stage != StageStopped {
@@ -240,7 +248,7 @@ func (p *Manager) Confirm(account ident.AccountID, id importer.ID) bool {
 	})
 }
 
-// MarkResultSeen notes that a person was shown how their job ended, unless they were before.
+// MarkResultSeen records the first time at which the user was shown the result of their job.
 func (p *Manager) MarkResultSeen(account ident.AccountID, now time.Time) {
 	p.updateJob(account, func(j *scheduledJob) bool {
 		if j == nil || j.Stage != StageDone && j.Stage != StageUndone || !j.ResultSeenAt.IsZero() {
@@ -251,7 +259,8 @@ func (p *Manager) MarkResultSeen(account ident.AccountID, now time.Time) {
 	})
 }
 
-// StopJob ends a person's job: one that copies is Stopped, any other is forgotten. An undoing goes on.
+// StopJob ends the user's job. A job that is copying, or waiting to resume copying, moves to
+// StageStopped. An undo continues. Any other job is discarded.
 func (p *Manager) StopJob(account ident.AccountID) {
 	p.updateJob(account, func(j *scheduledJob) bool {
 		switch {

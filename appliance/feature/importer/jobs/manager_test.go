@@ -29,7 +29,7 @@ func diskWithPhotos(names ...string) *fakeDisk {
 	return &s
 }
 
-// testEnv is a Porter that can be started again.
+// testEnv wraps a Manager so that a test can restart it.
 type testEnv struct {
 	*Manager
 	t           *testing.T
@@ -38,7 +38,7 @@ type testEnv struct {
 	shutdown    func()
 }
 
-// newTestEnv has looked at a stick with two photos.
+// newTestEnv returns an environment in which a disk with two photos has been scanned.
 func newTestEnv(t *testing.T) *testEnv {
 	b := &testEnv{t: t}
 	b.freeBytes.Store(1 << 30)
@@ -69,6 +69,7 @@ func (b *testEnv) startManager(cfg Config) {
 	go p.Run(ctx)
 }
 
+// expectStage waits for a minute and then checks the job's stage and its number of imported files.
 func (b *testEnv) expectStage(want Stage, imported int) Job {
 	b.t.Helper()
 	time.Sleep(time.Minute)

@@ -14,24 +14,24 @@ import (
 )
 
 const (
-	// pollInterval is how often it is looked whether a job that waits can go on.
+	// pollInterval is how often Run checks whether a waiting job can resume.
 	pollInterval = 5 * time.Second
-	// retryDelay is how long one rests that was in trouble.
+	// retryDelay is how long a job waits after an error.
 	retryDelay = 30 * time.Second
-	// planTTL is how long a plan that nobody works on is believed, and takes memory.
+	// planTTL is how long an unused plan is trusted and kept in memory.
 	planTTL = time.Hour
-	// maxListedUnreadable is how many names of what could not be read a job has.
+	// maxListedUnreadable is the maximum number of unreadable files that a job lists by name.
 	maxListedUnreadable = 10
 )
 
-// cachedPlan is the one plan that is in memory.
+// cachedPlan is the single plan that is held in memory.
 type cachedPlan struct {
 	*importer.Plan
 	owner     *scheduledJob
 	expiresAt time.Time
 }
 
-// Run does the jobs until ctx ends; it returns nil.
+// Run runs the jobs until ctx is done. It always returns nil.
 func (p *Manager) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		if time.Now().After(p.planCache.expiresAt) {
@@ -55,7 +55,7 @@ func (p *Manager) Run(ctx context.Context) error {
 	return nil
 }
 
-// runIfDue works on a job if it is due, and reports whether it was busy.
+// runIfDue works on a job if it is due, and reports whether the job was active.
 func (p *Manager) runIfDue(runCtx context.Context, j *scheduledJob) bool {
 	ctx, stop := context.WithCancel(runCtx)
 	defer stop()
@@ -83,7 +83,7 @@ func (p *Manager) runIfDue(runCtx context.Context, j *scheduledJob) bool {
 	return true
 }
 
-// recordOutcome notes how the work on a job ended; the caller holds mu.
+// recordOutcome updates a job with the outcome of an attempt. The caller must hold mu.
 func (p *Manager) recordOutcome(j *scheduledJob, stage Stage, err error) {
 	before := j.Err
 	switch j.Err = err; {
@@ -106,10 +106,11 @@ func (p *Manager) recordOutcome(j *scheduledJob, stage Stage, err error) {
 	}
 }
 
-// attempt is one turn of a job.
+// attempt is a single attempt to advance a job.
 type attempt struct {
 	*Manager
-	job           *scheduledJob
+	job *scheduledJob
+	// initial is a snapshot of the job from the start of the attempt.
 	initial       Job
 	requiredBytes int64
 	files         *space.FS
@@ -121,7 +122,8 @@ func (w *attempt) updateProgress(fn func(*Job)) {
 	fn(&w.job.Job)
 }
 
-// execute returns the stage that follows. ctx ends when the job is stopped, life when the box is.
+// execute performs the attempt and returns the job's next stage. The context ctx is cancelled when
+// the job is stopped, and runCtx when the box stops.
 func (w *attempt) execute(runCtx, ctx context.Context) (_ Stage, err error) {
 	if w.files, err = w.cfg.OpenSpace(ctx, w.initial.Account, w.initial.Space); err != nil {
 		return "", err
@@ -145,7 +147,8 @@ func (w *attempt) execute(runCtx, ctx context.Context) (_ Stage, err error) {
 	defer closeSource()
 	cfg.Store, cfg.Zone, cfg.ID = store, w.cfg.Now().Location(), w.initial.Stats.ID
 	plan, err := w.loadOrScanPlan(ctx, cfg)
-	// A yes is for what a disk had: one that comes back with other photos is asked about again.
+	// The user confirmed the contents that the disk had at the time of the scan. If the disk comes
+	// back with different photos, the user must confirm again.
 	if err != nil || w.initial.Stage == StageScanning || w.initial.DiskID != "" && plan.ContentID != w.initial.ContentID {
 		return StageAwaitingConfirmation, err
 	}
@@ -158,7 +161,7 @@ func (w *attempt) openSource(ctx context.Context) (cfg importer.Config, done fun
 	}
 	disk, err := w.cfg.OpenDisk(w.initial.DiskID)
 	if errors.Is(err, fs.ErrNotExist) {
-		w.dropCachedPlan() // it may come back with other files
+		w.dropCachedPlan() // the disk may come back with different files
 		return cfg, nil, importer.ErrSourceGone
 	}
 	if err != nil {
@@ -177,7 +180,7 @@ func (w *attempt) dropCachedPlan() {
 	}
 }
 
-// loadOrScanPlan returns the job's plan, and makes it unless it is in memory.
+// loadOrScanPlan returns the job's cached plan, or scans the source if there is none.
 func (w *attempt) loadOrScanPlan(ctx context.Context, cfg importer.Config) (*importer.Plan, error) {
 	if w.planCache.owner == w.job {
 		return w.planCache.Plan, nil
@@ -210,7 +213,8 @@ func firstUnreadable(plan *importer.Plan) []importer.SkippedFile {
 	return slices.Clone(plan.UnreadableFiles[:min(len(plan.UnreadableFiles), maxListedUnreadable)])
 }
 
-// copyAndReport copies, and writes the report however that ends: by it an import is found to be undone.
+// copyAndReport copies the files and writes the report even if the copy is interrupted, because an
+// import can only be found for undoing through its report.
 func (w *attempt) copyAndReport(runCtx, ctx context.Context, plan *importer.Plan, cfg importer.Config) error {
 	first, start := plan.Stats, time.Now()
 	cfg.OnProgress = func(t importer.Stats) {

@@ -12,12 +12,12 @@ import (
 	"redhen/provision/text/charset"
 )
 
-// icloudIndex has the tables of Apple's export: "Photo Details.csv" for the files of its own
-// folder, and one for each album, which has only names.
+// icloudIndex holds the CSV tables of an Apple iCloud export. Each "Photo Details.csv" describes
+// the files in its own folder. Each album has a table that contains only file names.
 type icloudIndex struct {
-	details    map[string]Metadata // by folder and folded name
-	nameCounts map[string]int      // how many photos have a name
-	albums     map[string][]string // by folded name
+	details    map[string]Metadata // keyed by folder and normalized name
+	nameCounts map[string]int      // number of photos with each normalized name
+	albums     map[string][]string // album titles, keyed by normalized name
 }
 
 func (c *icloudIndex) addFile(file string, content []byte) bool {
@@ -36,12 +36,13 @@ func (c *icloudIndex) addFile(file string, content []byte) bool {
 			c.albums[normalizeName(row[0])] = append(c.albums[normalizeName(row[0])], title)
 		}
 	default:
-		return slices.Equal(header, []string{"imgname"}) || slices.Equal(header, []string{"imagename"}) // favourites once more, and memories
+		return slices.Equal(header, []string{"imgname"}) || slices.Equal(header, []string{"imagename"}) // a redundant list of favourites, or memories
 	}
 	return true
 }
 
-// parseCSV returns the columns' names in small letters, and the rows below. A spreadsheet may have saved it.
+// parseCSV returns the column names in lower case and the rows below them. It also accepts a table
+// that a spreadsheet program has saved.
 func parseCSV(text string) (header []string, rows [][]string) {
 	start := csvHeaderPattern.FindStringSubmatchIndex(text)
 	if start == nil {
@@ -86,13 +87,14 @@ func (c *icloudIndex) addDetailsRow(folder string, header, row []string) {
 
 var appleDatePattern = regexp.MustCompile(`^\w+ (\w+ \d+), ?(\d{4}) (\d\d?):(\d\d) ?([AP]M)? GMT$`)
 
-// parseAppleTime reads "Saturday June 4,2022 12:11 PM GMT", and the "14:00 PM" of some exports; else it is zero.
+// parseAppleTime parses a date such as "Saturday June 4,2022 12:11 PM GMT", and accepts the "14:00
+// PM" that some exports contain. It returns the zero time for any other text.
 func parseAppleTime(text string) time.Time {
 	m := appleDatePattern.FindStringSubmatch(strings.Join(strings.Fields(text), " "))
 	if m == nil {
 		return time.Time{}
 	}
-	hour, _ := strconv.Atoi(m[3]) // digits
+	hour, _ := strconv.Atoi(m[3]) // the pattern matches only digits
 	switch {
 	case m[5] == "PM" && hour < 12:
 		hour += 12
@@ -113,7 +115,7 @@ func (c *icloudIndex) lookup(file string) Metadata {
 	name := normalizeName(path.Base(file))
 	n := c.details[path.Dir(file)+"/"+name]
 	n.Trashed = n.Trashed || folderKey(file) == "recently deleted"
-	if c.nameCounts[name] == 1 { // cameras count from 1 again: of two with one name, neither is known to be meant
+	if c.nameCounts[name] == 1 { // cameras reuse names, so a repeated name is ambiguous
 		n.Albums = c.albums[name]
 	}
 	return n

@@ -1,5 +1,6 @@
-// Package sidecar reads what Google and Apple write beside the photos of an export, and
-// finds the note of a photo: when it was taken, whether it is a favourite, its albums.
+// Package sidecar reads the metadata files (sidecars) that Google Takeout and Apple iCloud store
+// next to the photos of an export. It finds the metadata of a photo: when it was taken, whether it
+// is a favourite, and which albums contain it.
 package sidecar
 
 import (
@@ -10,42 +11,45 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// MaxFileSize bounds a file of notes, in bytes.
+// MaxFileSize limits the size of a sidecar file, in bytes.
 const MaxFileSize = 8 << 20
 
-// MaxCaptionBytes bounds a caption, in bytes; a longer one is cut.
+// MaxCaptionBytes limits the length of a caption. Longer captions are truncated.
 const MaxCaptionBytes = 2000
 
-// Metadata is what an export says of a photo.
+// Metadata is the information that an export provides about a photo.
 type Metadata struct {
-	// TakenAt is an instant; zero when it is not said.
+	// TakenAt is an absolute time. It is zero if the export gives none.
 	TakenAt time.Time
-	// IsUploadTime says that Taken is only when the photo was uploaded.
+	// IsUploadTime is true if TakenAt is only the time at which the photo was uploaded.
 	IsUploadTime bool
-	// Favourite is a star or a heart; Removed says that it lay in the bin.
+	// Favourite is true if the photo has a star or a heart. Trashed is true if the photo was in the
+	// trash.
 	Favourite, Trashed bool
-	// Albums are their titles.
+	// Albums are the titles of the albums that contain the photo.
 	Albums []string
-	// Caption is what somebody wrote below it, at most MaxCaptionBytes bytes.
+	// Caption is the photo's caption, at most MaxCaptionBytes long.
 	Caption string
-	// SidecarMissing says that it lies where Google gives each photo a note, and none was found.
+	// SidecarMissing is true if the photo is in a folder in which Google gives every photo a
+	// sidecar, but none was found.
 	SidecarMissing bool
 }
 
-// Index has the notes of an export, whichever part they came from. The zero Book is empty.
-// All is read before anything is asked; it is for one caller at a time.
+// Index holds the sidecar metadata from all parts of an export. The zero value is empty and ready
+// to use. All files must be added before the first lookup. An Index is not safe for concurrent use.
 type Index struct {
 	takeout takeoutIndex
 	icloud  icloudIndex
 }
 
-// HasSidecarExtension reports whether a file of that name may have notes.
+// HasSidecarExtension reports whether a file with this name may be a sidecar.
 func HasSidecarExtension(name string) bool {
 	ext := strings.ToLower(path.Ext(name))
 	return ext == ".json" || ext == ".csv"
 }
 
-// AddFile takes in the file at a path, and reports whether it had notes.
+// AddFile adds the file with the given path and content to the index, and reports whether it was a
+// sidecar.
 func (b *Index) AddFile(file string, content []byte) bool {
 	if strings.EqualFold(path.Ext(file), ".csv") {
 		return b.icloud.addFile(file, content)
@@ -53,7 +57,7 @@ func (b *Index) AddFile(file string, content []byte) bool {
 	return b.takeout.addFile(file, content)
 }
 
-// Lookup returns the note of the photo or film at a path; it is zero when there is none.
+// Lookup returns the metadata of the photo or video at a path. The result is zero if there is none.
 func (b *Index) Lookup(file string) Metadata {
 	if n, ok := b.takeout.lookup(file); ok {
 		return n
@@ -63,7 +67,7 @@ func (b *Index) Lookup(file string) Metadata {
 	return n
 }
 
-// CountUnmatched counts the notes of a Takeout that Of has found for no photo.
+// CountUnmatched returns the number of Takeout sidecars that Lookup has not matched to any photo.
 func (b *Index) CountUnmatched() (n int) {
 	for _, f := range b.takeout {
 		for _, matched := range f.matched {
@@ -75,11 +79,13 @@ func (b *Index) CountUnmatched() (n int) {
 	return n
 }
 
-// IsTakeoutIndexPage reports whether the file at a path is the page on which a Takeout lists what it has.
+// IsTakeoutIndexPage reports whether the file at a path is the HTML page that lists the contents of
+// a Takeout.
 func IsTakeoutIndexPage(file string) bool { return indexPagePattern.MatchString(file) }
 
-// normalizeName is a name as it is compared: Macs take accents apart, and what Windows or a
-// shell would stumble over is an underscore in the names of a Takeout.
+// normalizeName returns the form in which names are compared. It composes accents, because macOS
+// decomposes them. It also replaces the characters that are unsafe on Windows or in a shell with
+// underscores, as Takeout does in file names.
 func normalizeName(name string) string {
 	return strings.Map(func(r rune) rune {
 		if strings.ContainsRune(`<>:"/\|?*%&';`, r) {

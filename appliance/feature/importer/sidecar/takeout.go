@@ -13,38 +13,42 @@ import (
 	"redhen/provision/text/charset"
 )
 
-// A Takeout has a JSON file for each photo. Its title is the photo's true name; the names of
-// both files may be cut, and numbered in different places:
+// A Takeout has one JSON sidecar for each photo. The title in the sidecar is the photo's original
+// name. The names of both files may be truncated, and their duplicate numbers are in different
+// places:
 //
+//	Photo                 Sidecar
 //	IMG_1(1).jpg          IMG_1.jpg(1).json, IMG_1.jpg.supplemental-metadata(1).json
-//	47 letters.jpg        46 letters.json, title.jpg.supplemental-me.json
-//	IMG_1-edited.jpg      that of IMG_1.jpg
-//	IMG_1.MP4             that of IMG_1.HEIC, whose film it is
+//	47 characters.jpg     46 characters.json, title.jpg.supplemental-me.json
+//	IMG_1-edited.jpg      the sidecar of IMG_1.jpg
+//	IMG_1.MP4             the sidecar of IMG_1.HEIC, to which the video belongs
 
-// truncatedNameLength is the length from which a name may have been cut, in bytes.
+// truncatedNameLength is the length, in bytes, at or above which a name may have been truncated.
 const truncatedNameLength = 46
 
-// takeoutIndex has the folders by their last names: the parts of a Takeout lie in different places.
+// takeoutIndex holds the folders of a Takeout. The key is only the folder's base name, because the
+// parts of a Takeout have different parent paths.
 type takeoutIndex map[string]*takeoutFolder
 
+// takeoutFolder holds the album title and the sidecars of one folder of a Takeout.
 type takeoutFolder struct {
 	albumTitle string
 	entries    []takeoutEntry
 	sorted     bool
-	matched    map[photoName]*bool // by title: a part that is there twice has the same notes
+	matched    map[photoName]*bool // by name, because a duplicated part repeats its sidecars
 }
 
-// takeoutEntry is the note of one photo.
+// takeoutEntry is the parsed sidecar of one photo.
 type takeoutEntry struct {
 	photoName
-	dir                              string // the folder of its file
+	dir                              string // the folder that contains the sidecar file
 	takenUnix                        int64  // Unix seconds
 	isUploadTime, favourite, trashed bool
 	caption                          string
 	matched                          *bool
 }
 
-// photoName is that of a photo, folded and in parts.
+// photoName is the normalized name of a photo, split into stem, extension and duplicate number.
 type photoName struct {
 	stem, ext       string
 	duplicateNumber int
@@ -72,7 +76,7 @@ type takeoutJSON struct {
 	Uploaded  *jsonTimestamp `json:"creationTime"`
 	Favourite bool           `json:"favorited"`
 	Trashed   bool           `json:"trashed"`
-	// Albums have one of these.
+	// The sidecar of an album has one of the following fields.
 	Date   *jsonTimestamp `json:"date"`
 	Access *string        `json:"access"`
 	Album  *takeoutJSON   `json:"albumData"`
@@ -98,7 +102,7 @@ func (t *takeoutIndex) addFile(file string, content []byte) bool {
 	case j.Taken != nil:
 		t.ensureFolder(file).addEntry(file, j)
 	case j.Date == nil && j.Access == nil && !(albumFilePattern.MatchString(file) && googlePhotosPathPattern.MatchString(file)):
-		return googlePhotosPathPattern.MatchString(file) // its own lists, as of prints and memories
+		return googlePhotosPathPattern.MatchString(file) // Google's own lists, such as print orders and memories
 	case !yearFolderPattern.MatchString(j.Title) && len(j.Title) <= 1000:
 		t.ensureFolder(file).albumTitle = j.Title
 	}
@@ -118,12 +122,13 @@ func (t *takeoutIndex) ensureFolder(file string) *takeoutFolder {
 	return (*t)[key]
 }
 
-// addEntry files a note under its title, and under its own name where that says something else.
+// addEntry indexes a sidecar under its title, and also under its file name if that differs from the
+// title.
 func (f *takeoutFolder) addEntry(file string, j takeoutJSON) {
 	c := takeoutEntry{photoName: splitName(normalizeName(j.Title)), dir: path.Dir(file), takenUnix: j.Taken.unixSeconds(), favourite: j.Favourite, trashed: j.Trashed}
 	c.isUploadTime = max(c.takenUnix-j.Uploaded.unixSeconds(), j.Uploaded.unixSeconds()-c.takenUnix) < 60
 	if last := len(f.entries) - 1; last >= 0 && f.entries[last].dir == c.dir {
-		c.dir = f.entries[last].dir // one text for all
+		c.dir = f.entries[last].dir // share one string among the entries
 	} else {
 		c.dir = strings.Clone(c.dir)
 	}
@@ -145,7 +150,7 @@ func (f *takeoutFolder) addEntry(file string, j takeoutJSON) {
 	}
 }
 
-// splitName takes the ending off, and the mark of a Pixel's moving photo.
+// splitName splits off the extension and removes the ".mp" marker of a Pixel motion photo.
 func splitName(fileName string) photoName {
 	ext := path.Ext(fileName)
 	if len(ext) > 5 || strings.ContainsAny(ext, " ()") {
@@ -159,7 +164,7 @@ func cutDuplicateNumber(s string) (string, int) {
 	if m == nil {
 		return s, 0
 	}
-	n, _ := strconv.Atoi(m[2]) // six digits
+	n, _ := strconv.Atoi(m[2]) // at most six digits, so it cannot fail
 	return m[1], n
 }
 
@@ -182,7 +187,8 @@ func (t takeoutIndex) lookup(file string) (Metadata, bool) {
 	return n, true
 }
 
-// findEntry tries the readings of a name, the most literal first.
+// findEntry returns the sidecar of a photo. It tries each interpretation of the file name, starting
+// with the most literal one.
 func (f *takeoutFolder) findEntry(file string) (takeoutEntry, bool) {
 	if !f.sorted {
 		slices.SortStableFunc(f.entries, func(a, b takeoutEntry) int { return strings.Compare(a.stem, b.stem) })
@@ -212,8 +218,8 @@ func (f *takeoutFolder) findEntry(file string) (takeoutEntry, bool) {
 	return takeoutEntry{}, false
 }
 
-// bestMatch returns the card that fits a name best: by its whole stem, by its ending, and by lying
-// near, for two people's Takeouts may be on one disk.
+// bestMatch returns the sidecar that best matches a name. It prefers an exact stem, then an equal
+// extension, and then the closest folder, because one disk may hold the Takeouts of two users.
 func (f *takeoutFolder) bestMatch(n photoName, truncated bool, dir string) (takeoutEntry, bool) {
 	from, _ := slices.BinarySearchFunc(f.entries, n.stem, func(c takeoutEntry, stem string) int { return strings.Compare(c.stem, stem) })
 	var matches, others []takeoutEntry
@@ -228,7 +234,7 @@ func (f *takeoutFolder) bestMatch(n photoName, truncated bool, dir string) (take
 		}
 	}
 	if len(matches) == 0 && truncated && n.duplicateNumber == 0 && len(others) == 1 {
-		return others[0], true // notes are cut one letter sooner, so they may be numbered where photos are not
+		return others[0], true // sidecar names are one character shorter, so they may collide where photo names do not
 	}
 	if len(matches) == 0 {
 		return takeoutEntry{}, false
@@ -238,7 +244,8 @@ func (f *takeoutFolder) bestMatch(n photoName, truncated bool, dir string) (take
 	}), true
 }
 
-// maxCandidateEntries bounds among how many notes of one name that of a photo is looked for.
+// maxCandidateEntries limits the number of sidecars with a matching stem that are considered for
+// one photo.
 const maxCandidateEntries = 5000
 
 func compareBools(a, b bool) int {
@@ -251,7 +258,7 @@ func compareBools(a, b bool) int {
 	return -1
 }
 
-// commonPrefixLen is how many first bytes two paths have in common.
+// commonPrefixLen returns the length in bytes of the common prefix of two paths.
 func commonPrefixLen(a, b string) (n int) {
 	for n < min(len(a), len(b)) && a[n] == b[n] {
 		n++
@@ -259,8 +266,8 @@ func commonPrefixLen(a, b string) (n int) {
 	return n
 }
 
-// cutEditedSuffix takes off what Google adds to the name of a changed copy, in the language of the
-// account; of a cut name, what is left of that.
+// cutEditedSuffix removes the suffix that Google adds to the name of an edited copy, in the
+// language of the account. If the name is truncated, it also removes a partial suffix.
 func cutEditedSuffix(stem string, truncated bool) (string, bool) {
 	at := strings.LastIndexByte(stem, '-')
 	if at < 0 {

@@ -5,8 +5,9 @@ import (
 	"io"
 )
 
-// ZipEntries returns the list of a zip, with the names in UTF-8 and with slashes. They are not
-// cleaned. Errors are ErrCorruptZip, ErrTooManyZipEntries and those of r.
+// ZipEntries returns the entries of a zip file, with their names converted to UTF-8 and forward
+// slashes. The names are not cleaned. It returns [ErrCorruptZip], [ErrTooManyZipEntries], or an
+// error from r.
 func ZipEntries(r io.ReaderAt, size int64) ([]*zip.File, error) {
 	entries, err := readCentralDirectory(r, size)
 	for i, name := range decodeEntryNames(entries) {

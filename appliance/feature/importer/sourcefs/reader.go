@@ -9,28 +9,30 @@ import (
 	"math"
 )
 
-// ErrDecompressLimit says that ReadAt would have had to unpack more than Reader.DecompressLimit.
+// ErrDecompressLimit means that ReadAt would have had to decompress more than
+// [Reader.DecompressLimit] bytes.
 var ErrDecompressLimit = errors.New("too far into a packed file")
 
-// Reader reads one File. It is for one caller at a time.
+// Reader reads one [File]. It is not safe for concurrent use.
 type Reader struct {
-	// DecompressLimit is how many bytes ReadAt may unpack in all.
+	// DecompressLimit is the total number of bytes that ReadAt may still decompress.
 	DecompressLimit int64
 
 	raw    *io.SectionReader
 	file   File
-	closer io.Closer // nil: the walk closes it
+	closer io.Closer // nil if the walk closes the file
 	err    error
 
-	decompressor io.Reader // unpacks
-	window       []byte    // the bytes before at
+	decompressor io.Reader // the decompressor that ReadAt uses
+	window       []byte    // the decompressed bytes just before streamOffset
 	streamOffset int64
 }
 
-// windowSize is how many bytes of a packed file are unpacked at once, and at least stay for going back.
+// windowSize is the number of bytes that are decompressed at a time. At least that many earlier
+// bytes are retained for backward reads.
 const windowSize = 64 << 10
 
-// Open opens a file that Walk has shown of the source.
+// Open opens a file that [Walk] has found in the source.
 func Open(src Source, f File) (*Reader, error) {
 	r, err := openRandomAccess(src, f.sourceName)
 	if err != nil {
@@ -58,9 +60,12 @@ func (r *Reader) Close() error {
 	return r.closer.Close()
 }
 
-// Err returns the first error of reading; the end is none. It tells a bad source from a bad destination.
+// Err returns the first read error other than io.EOF. Callers use it to tell a failure of the
+// source from a failure of the destination.
 func (r *Reader) Err() error { return r.err }
 
+// recordError converts errors that indicate corrupt or truncated data, records the first error for
+// Err, and returns the converted error.
 func (r *Reader) recordError(err error) error {
 	if _, corrupt := errors.AsType[flate.CorruptInputError](err); corrupt || err == io.ErrUnexpectedEOF {
 		err = ErrFileChanged
@@ -82,12 +87,14 @@ func (r *Reader) newDecompressor() io.Reader {
 	return flate.NewReader(bufio.NewReaderSize(raw, 32<<10))
 }
 
-// FullContent returns all bytes from the first on. Bytes that are not those that were packed end with an
-// error in place of the last of them: who counts bytes never has them all.
+// FullContent returns a reader for the entire content. If the data differs from what was packed,
+// the final read returns an error instead of the last bytes. A caller that only counts bytes
+// therefore never receives the full length.
 func (r *Reader) FullContent() io.Reader {
 	return &verifyingReader{owner: r, src: r.newDecompressor(), remaining: r.file.Size}
 }
 
+// verifyingReader reads a file sequentially and checks its length and, in a zip file, its CRC-32.
 type verifyingReader struct {
 	owner     *Reader
 	src       io.Reader
@@ -117,7 +124,8 @@ func (w *verifyingReader) Read(b []byte) (n int, err error) {
 	return n, w.err
 }
 
-// ReadAt reads at an offset. In a packed file all before it is unpacked, and going far back begins anew.
+// ReadAt reads at an offset. In a compressed file it has to decompress all preceding bytes, and
+// reading far backward restarts the decompression.
 func (r *Reader) ReadAt(b []byte, off int64) (n int, err error) {
 	if !r.file.zipEntry.deflated || off < 0 {
 		n, err = r.raw.ReadAt(b, off)
@@ -136,7 +144,7 @@ func (r *Reader) ReadAt(b []byte, off int64) (n int, err error) {
 	return n, nil
 }
 
-// slideWindowTo moves the window until it has the byte at an offset.
+// slideWindowTo advances or rewinds the window until it contains the byte at off.
 func (r *Reader) slideWindowTo(off int64) error {
 	if r.decompressor == nil || off < r.streamOffset-int64(len(r.window)) {
 		r.decompressor, r.streamOffset, r.window = r.newDecompressor(), 0, make([]byte, 0, min(2*windowSize, r.file.Size))

@@ -1,5 +1,6 @@
-// Package sourcefs goes through what somebody brings: folders, and the zips in them, which
-// are read where they lie. It names what it cannot read, and goes on.
+// Package sourcefs walks the source of an import: its folders, and the zip files in them, which are
+// read in place without being extracted. The walk reports each item that it cannot read and
+// continues.
 package sourcefs
 
 import (
@@ -17,54 +18,62 @@ import (
 	"redhen/provision/text/charset"
 )
 
-// Source has files. Unlike in an fs.FS its names may be in any coding. Its files are io.ReaderAt.
+// Source is a tree of files. Unlike in an fs.FS, its names may be in any encoding. Its files must
+// implement io.ReaderAt.
 type Source interface {
 	ReadDir(name string) ([]fs.DirEntry, error)
 	Open(name string) (fs.File, error)
 }
 
-// Why something is not read. Other errors are those of the Source.
+// Reasons why an item is not read. Any other error comes from the Source.
 var (
-	// ErrUnsupportedArchive: an archive that is no zip can only be read from its beginning.
+	// ErrUnsupportedArchive means that an archive is not a zip file. Other formats can only be read
+	// sequentially.
 	ErrUnsupportedArchive = errors.New("an archive that is no zip")
-	// ErrCorruptZip: a zip lacks its end, or its bytes are not those that were packed.
+	// ErrCorruptZip means that a zip file is truncated or that its data differs from what was
+	// packed.
 	ErrCorruptZip = errors.New("a damaged zip")
-	// ErrNestedArchive: a zip lies in a zip.
+	// ErrNestedArchive means that a zip file contains another archive.
 	ErrNestedArchive = errors.New("a zip in a zip")
-	// ErrEncrypted: it has a password.
+	// ErrEncrypted means that a zip entry is protected by a password.
 	ErrEncrypted = errors.New("locked by a password")
-	// ErrUnsupportedCompression: it is packed otherwise than by deflate.
+	// ErrUnsupportedCompression means that a zip entry is compressed with a method other than
+	// deflate.
 	ErrUnsupportedCompression = errors.New("packed in an unknown way")
-	// ErrTooManyZipEntries: the list of a zip would not fit into the memory of a small box.
+	// ErrTooManyZipEntries means that the central directory of a zip file would not fit into the
+	// memory of a small box.
 	ErrTooManyZipEntries = errors.New("too many files in one zip")
-	// ErrFileChanged: a file has another length than when it was listed.
+	// ErrFileChanged means that the size of a file has changed since it was listed.
 	ErrFileChanged = errors.New("changed meanwhile")
-	// ErrTooDeep: folders lie deeper than people put them: a damaged disk may have a circle of them.
+	// ErrTooDeep means that folders are nested implausibly deep. A corrupt disk may contain a
+	// directory cycle.
 	ErrTooDeep = errors.New("too deep")
-	// ErrNotRegularFile: it is no file and no folder, and is not followed.
+	// ErrNotRegularFile means that an entry is neither a regular file nor a folder. Links are not
+	// followed.
 	ErrNotRegularFile = errors.New("a link")
-	// ErrApplicationFolder: a folder in which programs keep pictures of their own.
+	// ErrApplicationFolder means that a folder is one in which applications store their own images.
 	ErrApplicationFolder = errors.New("a folder of programs")
 )
 
 const maxFolderDepth = 100
 
-// File is one file of a source, or of a zip in it.
+// File is a file in a source, or in a zip file within a source.
 type File struct {
-	// Path is for people, in UTF-8; a zip stands in it like a folder.
+	// Path is the path for display, in UTF-8. A zip file appears in it like a folder.
 	Path string
-	// Size is in bytes, unpacked.
+	// Size is the uncompressed size in bytes.
 	Size    int64
 	ModTime time.Time
 
-	sourceName string      // the name in the source: its own, or the zip's
-	zipEntry   zipLocation // zero outside of zips
+	sourceName string      // name in the source of the file, or of its zip file
+	zipEntry   zipLocation // zero if the file is not in a zip file
 }
 
-// Name returns the last name of its path.
+// Name returns the last element of the file's path.
 func (f File) Name() string { return path.Base(f.Path) }
 
-// ZipPath returns the name in the source of the zip that has the file; empty when it lies in none.
+// ZipPath returns the name in the source of the zip file that contains f, or "" if f is not in a
+// zip file.
 func (f File) ZipPath() string {
 	if f.zipEntry.nameStart == 0 {
 		return ""
@@ -72,19 +81,22 @@ func (f File) ZipPath() string {
 	return f.sourceName
 }
 
-// Folder returns its folder, within the zip if it lies in one: the parts of an export have the same.
+// Folder returns the folder that contains f. For a file in a zip file it is relative to the
+// archive, so it is the same in all parts of an export.
 func (f File) Folder() string { return path.Dir(f.Path[f.zipEntry.nameStart:]) }
 
-// Visitor is shown a pile.
+// Visitor holds the callbacks for [Walk].
 type Visitor struct {
-	// OnFile is shown each file, with a way to open it that holds until it returns. Its error ends the walk.
+	// OnFile is called for each file. The function open is valid only until the callback returns.
+	// An error stops the walk.
 	OnFile func(f File, open func() (*Reader, error)) error
-	// OnSkip is told what is passed over, and why. Its error ends the walk.
+	// OnSkip is called for each item that is skipped, with the reason. An error stops the walk.
 	OnSkip func(path string, reason error) error
 }
 
-// Walk shows the files at and below some names of a source, "." for all. What computers
-// leave for themselves is passed over in silence.
+// Walk visits the files at and below the given names of a source. The name "." selects the entire
+// source. Metadata files that operating systems create for themselves are skipped without being
+// reported.
 func Walk(ctx context.Context, src Source, names []string, v Visitor) error {
 	w := walker{src, v}
 	for _, name := range names {
@@ -143,7 +155,7 @@ func (w walker) walkFolder(ctx context.Context, sourceName, displayPath string) 
 		return w.OnSkip(displayPath, ErrTooDeep)
 	}
 	entries, err := w.src.ReadDir(sourceName)
-	if err != nil { // some may have been read
+	if err != nil { // ReadDir may still have returned some entries
 		if err := w.OnSkip(displayPath, err); err != nil {
 			return err
 		}
@@ -165,10 +177,11 @@ func (w walker) walkFolder(ctx context.Context, sourceName, displayPath string) 
 	return nil
 }
 
-// IsZip reports whether a name is that of a zip.
+// IsZip reports whether name has the extension of a zip file.
 func IsZip(name string) bool { return strings.EqualFold(path.Ext(name), ".zip") }
 
-// IsArchive reports whether a name is that of an archive, be it one that cannot be read.
+// IsArchive reports whether name has the extension of an archive, including formats that cannot be
+// read.
 func IsArchive(name string) bool { return IsZip(name) || isNonZipArchive(name) }
 
 func isNonZipArchive(name string) bool {
@@ -176,7 +189,8 @@ func isNonZipArchive(name string) bool {
 	return slices.Contains([]string{".tgz", ".tbz", ".tar", ".7z", ".rar"}, path.Ext(name)) || path.Ext(strings.TrimSuffix(name, path.Ext(name))) == ".tar"
 }
 
-// isApplicationFolder tells the folders of an old computer's disk that have thousands of icons and small copies.
+// isApplicationFolder recognizes the application folders on an old computer's disk, which contain
+// thousands of icons and thumbnails.
 func isApplicationFolder(folder string) bool {
 	parent, name := path.Split(strings.ToLower(folder))
 	switch name {
@@ -190,12 +204,12 @@ func isApplicationFolder(folder string) bool {
 	return strings.HasSuffix(name, ".app") || strings.HasSuffix(name, ".lrdata")
 }
 
-// nameToUTF8 is a name of a disk in UTF-8.
+// nameToUTF8 converts a file name from a disk to UTF-8.
 func nameToUTF8(name string) string {
 	if utf8.ValidString(name) {
 		return name
 	}
-	line := []byte(name + "\n") // so that its last letter is not taken for a cut one
+	line := []byte(name + "\n") // keeps the last character from looking truncated
 	return strings.TrimSuffix(charset.Detect(line).Decode(line), "\n")
 }
 

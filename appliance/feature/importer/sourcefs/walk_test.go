@@ -19,7 +19,8 @@ import (
 	"redhen/appliance/feature/importer/importertest"
 )
 
-// readSource returns the bytes of what can be read, and why the rest cannot.
+// readSource walks a source and returns the content of each readable file and the error for each
+// other item.
 func readSource(t testing.TB, src Source) (files map[string]string, skipped map[string]error) {
 	files, skipped = map[string]string{}, map[string]error{}
 	err := Walk(t.Context(), src, []string{"."}, Visitor{

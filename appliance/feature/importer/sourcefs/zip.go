@@ -13,14 +13,16 @@ import (
 	"redhen/appliance/media/filetype"
 )
 
-// maxCentralDirectoryBytes bounds the list of one zip, in bytes. That of a Takeout's part of 50 GB has about 9 MB.
+// maxCentralDirectoryBytes limits the size of a zip file's central directory. That of a 50 GB
+// Takeout part is about 9 MB.
 const maxCentralDirectoryBytes = 32 << 20
 
-// zipLocation says where in a zip a file is. It is all that stays in memory of the zip's list.
+// zipLocation is the position of a file within a zip file. Nothing else from the central directory
+// is kept in memory.
 type zipLocation struct {
 	offset, compressedSize int64
-	crc                    uint32 // CRC-32 of the unpacked bytes
-	nameStart              int32  // where in File.Path the name within the zip begins
+	crc                    uint32 // CRC-32 of the uncompressed bytes
+	nameStart              int32  // index in File.Path at which the entry's name starts
 	deflated               bool
 }
 
@@ -58,13 +60,14 @@ func readCentralDirectory(r io.ReaderAt, size int64) ([]*zip.File, error) {
 	switch {
 	case bounded.err != nil:
 		return nil, bounded.err
-	case err != nil && !errors.Is(err, zip.ErrInsecurePath): // no name of it is written to
+	case err != nil && !errors.Is(err, zip.ErrInsecurePath): // entry names are never used as paths to write to
 		return nil, ErrCorruptZip
 	}
 	return z.File, nil
 }
 
-// limitedReaderAt reads so many bytes, and remembers an error that is not the zip's fault.
+// limitedReaderAt reads a limited number of bytes. It records any error that is not caused by
+// corruption of the zip file.
 type limitedReaderAt struct {
 	io.ReaderAt
 	remaining int64
@@ -86,7 +89,8 @@ func (r *limitedReaderAt) ReadAt(b []byte, off int64) (int, error) {
 	return n, err
 }
 
-// fileFromZipEntry describes an entry; its Path is set whatever the error is.
+// fileFromZipEntry returns the File for a zip entry. The File's Path is set even if there is an
+// error.
 func fileFromZipEntry(archive File, e *zip.File, name string) (File, error) {
 	f := File{Path: archive.Path + path.Clean("/"+name), Size: int64(e.UncompressedSize64), ModTime: e.Modified, sourceName: archive.sourceName}
 	switch {
@@ -107,5 +111,5 @@ func fileFromZipEntry(archive File, e *zip.File, name string) (File, error) {
 	return f, nil
 }
 
-// maxCompressionRatio is more than deflate can pack into one byte.
+// maxCompressionRatio exceeds the highest compression ratio that deflate can achieve.
 const maxCompressionRatio = 1100

@@ -13,8 +13,9 @@ import (
 	"redhen/provision/text/charset"
 )
 
-// decodeEntryNames returns those of the entries in UTF-8, with slashes. Windows wrote them in the
-// coding of its country and does not say which: all names together tell it.
+// decodeEntryNames returns the names of the entries in UTF-8, with forward slashes. Windows writes
+// names in its regional code page without recording which one, so the encoding is detected from all
+// names together.
 func decodeEntryNames(entries []*zip.File) []string {
 	all := make([]string, len(entries))
 	var legacySample []byte
@@ -33,7 +34,8 @@ func decodeEntryNames(entries []*zip.File) []string {
 	return all
 }
 
-// unicodePath returns the name that Info-ZIP's extra field 0x7075 has, else the plain one (APPNOTE 4.6.9).
+// unicodePath returns the name in Info-ZIP's Unicode Path extra field 0x7075 (APPNOTE 4.6.9), or
+// the plain name if there is no such field.
 func unicodePath(e *zip.File) string {
 	le := binary.LittleEndian
 	for extra := e.Extra; len(extra) >= 4; {
@@ -50,19 +52,20 @@ func unicodePath(e *zip.File) string {
 	return e.Name
 }
 
-// legacyNameDecoder returns what reads names like these. In the West a zip has the coding of DOS,
-// which texts seldom have.
+// legacyNameDecoder returns a decoder for names in the encoding of the sample. It checks for the
+// Western DOS code page first, which is usual in zip files but rare in text.
 func legacyNameDecoder(sample []byte) func([]byte) string {
 	if !looksLikeCodePage850(sample) {
 		return charset.Detect(sample).Decode
 	}
 	return func(name []byte) string {
-		b, _ := charmap.CodePage850.NewDecoder().Bytes(name) // every byte is a letter there
+		b, _ := charmap.CodePage850.NewDecoder().Bytes(name) // every byte is valid in this code page
 		return string(b)
 	}
 }
 
-// looksLikeCodePage850 reports whether that coding gives accents among plain letters, and no word of accents alone.
+// looksLikeCodePage850 reports whether decoding the sample as code page 850 gives accented letters
+// among ASCII letters, and no word of accented letters only.
 func looksLikeCodePage850(sample []byte) bool {
 	run, before := 0, rune(0)
 	for _, b := range sample {

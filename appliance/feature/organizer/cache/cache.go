@@ -1,14 +1,14 @@
-// Package cache remembers values in bounded memory.
+// Package cache provides an in-memory cache with a size limit.
 package cache
 
 import "sync"
 
-// Cache holds values up to a weight. It forgets by chance: were it the oldest, a calendar
-// that is a little too large would find nothing each time that it is read through.
-// It may be used from many goroutines.
+// Cache holds values up to a total weight and evicts entries at random. If it evicted the oldest
+// entry, a calendar that is slightly too large would miss on every item each time it is read in
+// full. A Cache is safe for concurrent use.
 type Cache[K comparable, V any] struct {
-	mu        sync.Mutex // guards what follows
-	remaining int        // the weight that may still come
+	mu        sync.Mutex // guards the fields below
+	remaining int        // unused capacity, in units of weight
 	values    map[K]weightedValue[V]
 }
 
@@ -17,12 +17,12 @@ type weightedValue[V any] struct {
 	weight int
 }
 
-// New returns one with room for so much weight.
+// New returns a cache that holds values up to a total weight of capacity.
 func New[K comparable, V any](capacity int) *Cache[K, V] {
 	return &Cache[K, V]{remaining: capacity, values: map[K]weightedValue[V]{}}
 }
 
-// Get returns the value of a key, if it is still there.
+// Get returns the value for key and whether it is still cached.
 func (c *Cache[K, V]) Get(key K) (V, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -30,7 +30,8 @@ func (c *Cache[K, V]) Get(key K) (V, bool) {
 	return w.value, ok
 }
 
-// Add makes room for a value; a key that has one keeps it.
+// Add stores a value, evicting others if necessary. If the key is already present, its value is not
+// replaced.
 func (c *Cache[K, V]) Add(key K, value V, weight int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

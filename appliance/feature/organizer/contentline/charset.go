@@ -12,10 +12,11 @@ import (
 	"redhen/provision/text/charset"
 )
 
-// byteOrderMark is the byte order mark.
+// byteOrderMark is the Unicode byte order mark, in UTF-8.
 const byteOrderMark = "\ufeff"
 
-// toASCIICompatible returns a file in a coding in which the letters of ASCII are its bytes.
+// toASCIICompatible converts a file in a wide encoding such as UTF-16, so that each ASCII character
+// is a single byte. It returns other files unchanged.
 func toASCIICompatible(file []byte) []byte {
 	if bytes.IndexByte(file[:min(len(file), 16)], 0) < 0 {
 		return file
@@ -23,7 +24,8 @@ func toASCIICompatible(file []byte) []byte {
 	return []byte(charset.Detect(file).Decode(file))
 }
 
-// IsCleanUTF8 reports whether a file can go to any program as it is: UTF-8 without a mark and without control characters.
+// IsCleanUTF8 reports whether a file can be sent to any client unchanged. The file must be UTF-8
+// without a byte order mark and without control characters.
 func IsCleanUTF8(file []byte) bool {
 	return utf8.Valid(file) && !bytes.HasPrefix(file, []byte(byteOrderMark)) &&
 		!bytes.ContainsFunc(file, func(r rune) bool { return isControlChar(r) && r != '\r' && r != '\n' })
@@ -31,7 +33,7 @@ func IsCleanUTF8(file []byte) bool {
 
 func isControlChar(r rune) bool { return r < ' ' && r != '\t' }
 
-// IsBase64 reports whether the value of a line is bytes in that encoding.
+// IsBase64 reports whether the property's value is base64-encoded.
 func IsBase64(l Property) bool {
 	return slices.ContainsFunc(l.Parameters(), matchEncoding("BASE64", "B"))
 }
@@ -40,14 +42,16 @@ func isQuotedPrintable(l Property) bool {
 	return slices.ContainsFunc(l.Parameters(), matchEncoding("QUOTED-PRINTABLE"))
 }
 
+// matchEncoding returns a predicate for parameters that declare one of the given encodings.
 func matchEncoding(encodings ...string) func(Param) bool {
 	return func(p Param) bool {
 		return (p.Name == "" || p.Name == "ENCODING") && slices.Contains(encodings, strings.ToUpper(strings.TrimSpace(p.Value)))
 	}
 }
 
-// toUTF8 decodes the lines. Those that are not UTF-8 and do not say what else are judged together:
-// one name is too little to tell a coding by, and the English of the other lines would mislead.
+// toUTF8 converts the properties to UTF-8 in place. For lines that are not UTF-8 and declare no
+// charset, the charset is detected from all such lines together. A single name is too short for
+// detection, and the English text of the other lines would mislead it.
 func toUTF8(props []Property) {
 	var unknown []byte
 	for i := range props {
@@ -68,7 +72,8 @@ func toUTF8(props []Property) {
 	}
 }
 
-// trimPartialRune returns UTF-8 that a program has shortened in the middle of a letter without that half; else s.
+// trimPartialRune removes the incomplete last character from UTF-8 text that a program has
+// truncated. It returns any other string unchanged.
 func trimPartialRune(s string) string {
 	at := len(s) - 1
 	for at > 0 && len(s)-at < utf8.UTFMax && !utf8.RuneStart(s[at]) {
@@ -80,7 +85,8 @@ func trimPartialRune(s string) string {
 	return s
 }
 
-// decodeDeclaredEncoding undoes the ENCODING and the CHARSET that a line names. Outlook names one that it does not use: UTF-8 goes first.
+// decodeDeclaredEncoding decodes a value according to its ENCODING and CHARSET parameters. Valid
+// UTF-8 takes precedence over CHARSET, because Outlook declares a charset that it does not use.
 func decodeDeclaredEncoding(l Property) Property {
 	charset, quoted := l.ParamValue("CHARSET"), isQuotedPrintable(l)
 	if charset == "" && !quoted {
@@ -97,7 +103,8 @@ func decodeDeclaredEncoding(l Property) Property {
 	return l.WithParams(slices.DeleteFunc(l.Parameters(), func(p Param) bool { return p.Name == "CHARSET" || matchEncoding("QUOTED-PRINTABLE")(p) }))
 }
 
-// decodeQuotedPrintable reads QUOTED-PRINTABLE; an equals sign without its two digits stays, but for one at the end.
+// decodeQuotedPrintable decodes QUOTED-PRINTABLE text. An equals sign that is not followed by two
+// hex digits is kept, unless it is at the end.
 func decodeQuotedPrintable(s string) string {
 	s = strings.TrimSuffix(strings.TrimRight(s, " \t"), "=")
 	b := make([]byte, 0, len(s))
@@ -113,7 +120,7 @@ func decodeQuotedPrintable(s string) string {
 	return string(b)
 }
 
-// escapeLineBreaks escapes the line ends of a value, and drops other control characters.
+// escapeLineBreaks escapes the line breaks in a value and removes other control characters.
 func escapeLineBreaks(s string) string {
 	if !strings.ContainsFunc(s, isControlChar) {
 		return s

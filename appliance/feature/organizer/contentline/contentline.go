@@ -1,5 +1,6 @@
-// Package contentline reads and writes the lines that iCalendar (RFC 5545 §3.1) and vCard (2.1, RFC 2426,
-// RFC 6350) are made of. It reads what programs really write, and writes the one form that all read.
+// Package contentline reads and writes the content lines of iCalendar (RFC 5545 §3.1) and vCard
+// (2.1, RFC 2426, RFC 6350). The parser accepts the variations that real programs produce. The
+// writer produces a single form that all programs can read.
 package contentline
 
 import (
@@ -7,33 +8,35 @@ import (
 	"strings"
 )
 
-// Component is what stands between a BEGIN and its END.
+// Component is the content between a BEGIN line and its END line.
 type Component struct {
-	// Name is in capitals: "VEVENT".
+	// Name is in upper case, for example "VEVENT".
 	Name     string
 	Props    []Property
 	Children []*Component
-	// Truncated says that its END is missing.
+	// Truncated is true if the END line is missing.
 	Truncated bool
 }
 
-// Property is one line, unfolded, in UTF-8.
+// Property is one content line, unfolded and in UTF-8.
 type Property struct {
-	// Group is the "item1" of "item1.TEL"; Name is in capitals.
+	// Group is the prefix of a grouped property, such as "item1" in "item1.TEL". Name is in upper
+	// case.
 	Group, Name string
-	// RawParams are as they were written, each behind its semicolon.
+	// RawParams holds the parameters as they were written, each preceded by a semicolon.
 	RawParams string
-	// Value still has its backslashes; see Text.
+	// Value still contains its backslash escapes. See [Property.Text].
 	Value string
 }
 
-// Param is a parameter of a line. One of vCard 2.1, such as the CELL of "TEL;CELL", has no Name.
+// Param is a parameter of a property. A vCard 2.1 parameter, such as CELL in "TEL;CELL", has no
+// Name.
 type Param struct {
-	// Name is in capitals; Value is as it was written, with quotes and commas.
+	// Name is in upper case. Value is as it was written, including quotes and commas.
 	Name, Value string
 }
 
-// Get returns the first line of a name, the zero one when there is none.
+// Get returns the first property with the given name, or the zero Property if there is none.
 func (p *Component) Get(name string) Property {
 	for _, l := range p.Props {
 		if l.Name == name {
@@ -43,7 +46,7 @@ func (p *Component) Get(name string) Property {
 	return Property{}
 }
 
-// GetAll returns the lines of a name.
+// GetAll returns all properties with the given name.
 func (p *Component) GetAll(name string) (all []Property) {
 	for _, l := range p.Props {
 		if l.Name == name {
@@ -53,7 +56,8 @@ func (p *Component) GetAll(name string) (all []Property) {
 	return all
 }
 
-// Set gives the first line of a name this value and no parameters; it adds the line when there is none.
+// Set sets the value of the first property with the given name and removes its parameters. It adds
+// the property if there is none.
 func (p *Component) Set(name, value string) {
 	if i := slices.IndexFunc(p.Props, func(l Property) bool { return l.Name == name }); i >= 0 {
 		p.Props[i] = Property{Name: name, Value: value}
@@ -62,10 +66,11 @@ func (p *Component) Set(name, value string) {
 	p.Props = append(p.Props, Property{Name: name, Value: value})
 }
 
-// maxItemsPerLine is how many parameters and fields of one line count: each takes far more memory than its semicolon.
+// maxItemsPerLine limits the number of parameters and of value fields that are parsed from one
+// line. Each of them takes far more memory than its semicolon in the input.
 const maxItemsPerLine = 100
 
-// Parameters returns the parameters in their order.
+// Parameters returns the parsed parameters in order.
 func (l Property) Parameters() (all []Param) {
 	for rest := l.RawParams; rest != "" && len(all) < maxItemsPerLine; {
 		end := 1 + indexOutsideQuotes(rest[1:], ';')
@@ -80,7 +85,8 @@ func (l Property) Parameters() (all []Param) {
 	return all
 }
 
-// ParamValue returns the values of all parameters of a name, with commas between them and without quotes.
+// ParamValue returns the values of all parameters with the given name, separated by commas and
+// without quotes.
 func (l Property) ParamValue(name string) string {
 	var values []string
 	for _, p := range l.Parameters() {
@@ -91,7 +97,7 @@ func (l Property) ParamValue(name string) string {
 	return strings.Join(values, ",")
 }
 
-// WithParams returns the line with these parameters in the place of its own.
+// WithParams returns a copy of the property with its parameters replaced.
 func (l Property) WithParams(params []Param) Property {
 	var b strings.Builder
 	for _, p := range params {
@@ -104,7 +110,8 @@ func (l Property) WithParams(params []Param) Property {
 	return l
 }
 
-// indexOutsideQuotes returns the place of the first c outside of quotes, else the length of s.
+// indexOutsideQuotes returns the index of the first c that is outside quotes, or len(s) if there is
+// none.
 func indexOutsideQuotes(s string, c byte) int {
 	quoted := false
 	for i := range len(s) {
@@ -116,10 +123,12 @@ func indexOutsideQuotes(s string, c byte) int {
 	return len(s)
 }
 
-// Text returns the value as people read it, without space around it. It holds no memory of the file.
+// Text returns the unescaped value without surrounding white space. The result shares no memory
+// with the file.
 func (l Property) Text() string { return unescapeFields(l.Value, false)[0] }
 
-// Fields returns the texts between the semicolons of the value; at least n, the last of them empty if need be.
+// Fields splits the value at semicolons and unescapes each field. It pads the result with empty
+// strings to at least n fields.
 func (l Property) Fields(n int) []string {
 	all := unescapeFields(l.Value, true)
 	return append(all, make([]string, max(n-len(all), 0))...)
@@ -144,7 +153,7 @@ func unescapeFields(value string, split bool) (all []string) {
 	return append(all, strings.TrimSpace(string(b)))
 }
 
-// Escape returns a text as a value.
+// Escape escapes text for use as a property value.
 func Escape(text string) string {
 	return strings.NewReplacer(`\`, `\\`, ";", `\;`, ",", `\,`, "\n", `\n`).Replace(text)
 }

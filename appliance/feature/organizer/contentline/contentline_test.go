@@ -7,7 +7,8 @@ import (
 	"unicode/utf8"
 )
 
-// roundTrip returns what a file becomes, without its first and last line.
+// roundTrip parses lines inside a VCARD and serializes them again. The result omits the BEGIN and
+// END lines.
 func roundTrip(t *testing.T, lines string) string {
 	parts, err := Parse([]byte("BEGIN:VCARD\r\n"+lines+"\r\nEND:VCARD\r\n"), 100)
 	if err != nil || len(parts) != 1 || parts[0].Truncated {
@@ -57,7 +58,8 @@ func TestFields_ReversesEscape(t *testing.T) {
 	}
 }
 
-// Whatever is read is written as clean lines that are not too long.
+// FuzzWhatIsWrittenIsClean checks that any parsed input is written as valid UTF-8 lines that have
+// no control characters and are not too long.
 func FuzzWhatIsWrittenIsClean(f *testing.F) {
 	f.Add([]byte("BEGIN:VCARD\nFN;CHARSET=x;QUOTED-PRINTABLE:=ff=00=\n" + strings.Repeat("ö", 90) + "\nEND:VCARD"))
 	f.Add([]byte("\xff\xfeB\x00E\x00G\x00I\x00N\x00:\x00A\x00"))

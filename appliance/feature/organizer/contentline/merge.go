@@ -6,11 +6,12 @@ import (
 	"strings"
 )
 
-// Merge combines two edits of one calendar or card. base is what both began with, or nil if that is
-// not known. A field that only one edit changed takes that change. Where both changed a field in
-// different ways, preferred wins and conflict is true. A change always wins over a removal.
+// Merge performs a three-way merge of two edits of one calendar or card. The argument base is their
+// common ancestor, or nil if that is unknown. A field that only one edit changed takes that change.
+// If both edits changed a field in different ways, preferred wins and conflict is true. A change
+// always wins over a deletion.
 //
-// The result shares lines and parts with its inputs, and depends on nothing else.
+// The result shares properties and components with the inputs, and depends only on the inputs.
 func Merge(base, preferred, other *Component) (merged *Component, conflict bool) {
 	if base == nil {
 		base = &Component{}
@@ -28,7 +29,7 @@ func Merge(base, preferred, other *Component) (merged *Component, conflict bool)
 			f = theirs.byKey[key]
 		}
 		lines := slices.Clone(f.Props)
-		if len(lines) > 0 && lines[0].Group != "" { // both edits may have used one name for different groups
+		if len(lines) > 0 && lines[0].Group != "" { // the edits may use the same name for different groups
 			groups++
 			for i := range lines {
 				lines[i].Group = "item" + strconv.Itoa(groups)
@@ -40,7 +41,7 @@ func Merge(base, preferred, other *Component) (merged *Component, conflict bool)
 	return merged, conflict
 }
 
-// componentSortRank puts time zones before the events that use them.
+// componentSortRank returns a sort key that puts time zones before the events that use them.
 func componentSortRank(p *Component) int {
 	if p.Name == "VTIMEZONE" {
 		return 0
@@ -52,11 +53,11 @@ func sequenceNumber(f *Component) int {
 	if f == nil {
 		return 0
 	}
-	n, _ := strconv.Atoi(f.Get("SEQUENCE").Text()) // what is no number counts as zero
+	n, _ := strconv.Atoi(f.Get("SEQUENCE").Text()) // an invalid number counts as zero
 	return n
 }
 
-// mergeField merges one field, of which each version may be absent.
+// mergeField merges one field. Each version is nil if it lacks the field.
 func mergeField(ancestor, mine, theirs *Component) (_ *Component, conflict bool) {
 	switch {
 	case fieldHash(mine) == fieldHash(theirs), fieldHash(theirs) == fieldHash(ancestor):
@@ -76,14 +77,14 @@ func mergeField(ancestor, mine, theirs *Component) (_ *Component, conflict bool)
 	return mine, true
 }
 
-// fieldHash identifies the content of a field, whatever its groups are called.
+// fieldHash returns a hash of a field's content that ignores group names.
 func fieldHash(f *Component) string {
 	if f == nil {
 		return ""
 	}
 	var all []string
 	for _, l := range f.Props {
-		params := strings.Split(strings.ToUpper(strings.ReplaceAll(l.RawParams, `"`, "")), ";") // apps reorder and requote them
+		params := strings.Split(strings.ToUpper(strings.ReplaceAll(l.RawParams, `"`, "")), ";") // clients reorder and requote parameters
 		slices.Sort(params)
 		all = append(all, l.Name+strings.Join(params, ";")+":"+l.Value)
 	}
@@ -94,7 +95,8 @@ func fieldHash(f *Component) string {
 	return HashLines(all...)
 }
 
-// fieldSet has the units that Merge decides on, each as a nameless Part, in the order of the file.
+// fieldSet holds the fields of a component in file order. A field is the unit that [Merge]
+// compares, and is represented as an unnamed Component.
 type fieldSet struct {
 	keys  []string
 	byKey map[string]*Component
@@ -124,7 +126,7 @@ func collectFields(p *Component) fieldSet {
 			field.Props = append(field.Props, one)
 		}
 	}
-	for _, name := range groups.keys { // such as a phone number with its label
+	for _, name := range groups.keys { // for example, a phone number with its label
 		*f.ensureField("group " + fieldHash(groups.byKey[name])) = *groups.byKey[name]
 	}
 	for _, inner := range p.Children {
@@ -137,7 +139,7 @@ func collectFields(p *Component) fieldSet {
 	return f
 }
 
-// splitDateList returns a list of dates as one line each.
+// splitDateList splits an EXDATE or RDATE list into one property per date.
 func splitDateList(l Property) (lines []Property) {
 	if l.Name != "EXDATE" && l.Name != "RDATE" {
 		return []Property{l}
@@ -148,8 +150,9 @@ func splitDateList(l Property) (lines []Property) {
 	return lines
 }
 
-// fieldKey names the field of a line. Lines that make sense only together are one field. Of those that
-// may occur several times each value is a field, so that both edits can add some.
+// fieldKey returns the key of the field to which a property belongs. Properties that only make
+// sense together form one field. For properties that may occur several times, each value is a
+// separate field, so that both edits can add values.
 func fieldKey(l Property) string {
 	switch l.Name {
 	case "DTSTART", "DTEND", "DURATION", "DUE":
@@ -165,7 +168,7 @@ func fieldKey(l Property) string {
 	return l.Name
 }
 
-// isAutoUpdatedField reports whether a field is one that programs change by themselves.
+// isAutoUpdatedField reports whether clients change this field automatically.
 func isAutoUpdatedField(key string) bool {
 	return slices.Contains([]string{"DTSTAMP", "LAST-MODIFIED", "CREATED", "SEQUENCE", "REV", "PRODID", "VERSION"}, key) ||
 		slices.ContainsFunc([]string{"VTIMEZONE", "X-MOZ-", "X-APPLE-", "X-MICROSOFT-", "X-EVOLUTION-"}, func(p string) bool { return strings.HasPrefix(key, p) })

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// parseCompact reads lines with spaces between them as a card, or as a calendar if they begin with an event.
+// parseCompact parses space-separated lines as a card, or as a calendar if they begin with an
+// event.
 func parseCompact(lines string) *Component {
 	name := map[bool]string{true: "VCALENDAR", false: "VCARD"}[strings.HasPrefix(lines, "BEGIN:VEVENT")]
 	parts, _ := Parse([]byte("BEGIN:"+name+"\n"+strings.ReplaceAll(lines, " ", "\n")+"\nEND:"+name+"\n"), 1000)
@@ -45,7 +46,8 @@ func TestMerge(t *testing.T) {
 	}
 }
 
-// FuzzMerge checks that no note, place or number which an edit has added vanishes without a conflict.
+// FuzzMerge checks that a note, location or phone number that an edit added never disappears unless
+// a conflict is reported.
 func FuzzMerge(f *testing.F) {
 	f.Add("FN:A NOTE:x", "FN:B NOTE:x TEL:1", "FN:A NOTE:y TEL:2")
 	f.Add("a.TEL:1 a.X:2", "BEGIN:VEVENT EXDATE:1,2 END:VEVENT", "LOCATION:z BEGIN:VALARM")

@@ -6,15 +6,16 @@ import (
 	"strings"
 )
 
-// ErrTooManyLines says that a file has more lines than the caller allows.
+// ErrTooManyLines means that a file has more lines than the caller allows.
 var ErrTooManyLines = errors.New("vtext: too many lines")
 
-// maxNestingDepth is how far parts stand inside each other; a calendar needs four.
+// maxNestingDepth limits how deeply components are nested. A calendar needs four levels.
 const maxNestingDepth = 8
 
-// Parse returns the outermost parts of a file, none when it is of another kind. It takes any coding
-// of letters, any line end, empty lines, small names and QUOTED-PRINTABLE; what stands outside
-// of all parts is passed over. maxLines bounds its memory: about 100 bytes each, beside the text.
+// Parse returns the top-level components of a file, or none if the file has another format. It
+// accepts any charset, any line ending, empty lines, lower-case names and QUOTED-PRINTABLE. It
+// ignores text outside all components. The limit maxLines bounds the memory use, which is about 100
+// bytes per line in addition to the text.
 func Parse(file []byte, maxLines int) ([]*Component, error) {
 	props, err := readProps(file, maxLines)
 	if err != nil {
@@ -34,7 +35,8 @@ func Parse(file []byte, maxLines int) ([]*Component, error) {
 	return open[0].Children, nil
 }
 
-// A nest is the parts that have begun and not ended, behind one that stands for the file.
+// componentStack holds the components that have begun but not ended. Its first element represents
+// the file itself.
 type componentStack []*Component
 
 func (n componentStack) lastIndexOf(name string) int {
@@ -46,7 +48,8 @@ func (n componentStack) lastIndexOf(name string) int {
 	return 0
 }
 
-// beginComponent opens a part. One of the same name that is still open was cut, unless this is its AGENT (vCard 2.1).
+// beginComponent opens a component. If a component with the same name is still open, that component
+// was truncated, unless the new one is its AGENT (vCard 2.1).
 func (n *componentStack) beginComponent(name string) {
 	parent := (*n)[len(*n)-1]
 	agent := len(parent.Props) > 0 && parent.Props[len(parent.Props)-1].Name == "AGENT"

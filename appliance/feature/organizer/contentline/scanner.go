@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// readProps returns the lines of a file, unfolded and in UTF-8.
+// readProps returns the content lines of a file, unfolded and converted to UTF-8.
 func readProps(file []byte, maxLines int) ([]Property, error) {
 	var props []Property
 	for s := (lineScanner{remaining: toASCIICompatible(file)}); len(s.remaining) > 0; {
@@ -21,10 +21,12 @@ func readProps(file []byte, maxLines int) ([]Property, error) {
 	return props, nil
 }
 
-// A scanner takes lines off a file. It unfolds bytes, not letters: programs fold in the middle of one.
+// lineScanner reads lines from a file. It unfolds bytes rather than characters, because some
+// programs fold in the middle of a character.
 type lineScanner struct{ remaining []byte }
 
-// nextRawLine takes one line. CR CR LF is what a CRLF becomes that Windows converts once more.
+// nextRawLine returns the next physical line. It accepts CR CR LF, which results when Windows
+// converts CRLF a second time.
 func (s *lineScanner) nextRawLine() []byte {
 	end := bytes.IndexAny(s.remaining, "\r\n")
 	if end < 0 {
@@ -37,7 +39,7 @@ func (s *lineScanner) nextRawLine() []byte {
 			break
 		}
 	}
-	if hasPrefixFold(line, "END:VC") { // files joined without a line end
+	if hasPrefixFold(line, "END:VC") { // files concatenated without a line ending
 		if at := bytes.Index(line, []byte("BEGIN:")); at > 0 {
 			line, rest = line[:at], s.remaining[at:]
 		}
@@ -46,7 +48,7 @@ func (s *lineScanner) nextRawLine() []byte {
 	return bytes.TrimSuffix(bytes.TrimPrefix(line, []byte(byteOrderMark)), []byte(byteOrderMark))
 }
 
-// nextUnfoldedLine takes a line with all that go on with it.
+// nextUnfoldedLine returns the next line joined with all of its continuation lines.
 func (s *lineScanner) nextUnfoldedLine() string {
 	s.remaining = bytes.TrimLeft(s.remaining, " \t\r\n")
 	line := slices.Clip(s.nextRawLine())
@@ -64,21 +66,22 @@ func (s *lineScanner) nextUnfoldedLine() string {
 		default:
 			return string(line)
 		}
-		if *s = ahead; head.Name == "" && len(line) < maxLineHeaderBytes { // it was folded before its colon
+		if *s = ahead; head.Name == "" && len(line) < maxLineHeaderBytes { // the line was folded before its colon
 			head, _ = parseLine(string(line))
 			soft = isQuotedPrintable(head)
 		}
 	}
 }
 
-// maxLineHeaderBytes is how far behind its beginning a line's encoding is looked for.
+// maxLineHeaderBytes limits how far into a line the scanner looks for its encoding parameter.
 const maxLineHeaderBytes = 300
 
 func hasPrefixFold(line []byte, prefix string) bool {
 	return len(line) >= len(prefix) && strings.EqualFold(string(line[:len(prefix)]), prefix)
 }
 
-// hasSoftLineBreak reports whether a line of QUOTED-PRINTABLE says that it goes on; space may follow that (RFC 2045 §6.7).
+// hasSoftLineBreak reports whether a QUOTED-PRINTABLE line ends with a soft line break. White space
+// may follow the break (RFC 2045 §6.7).
 func hasSoftLineBreak(line []byte) bool {
 	return bytes.HasSuffix(bytes.TrimRight(line[max(len(line)-maxLineBytes, 0):], " \t"), []byte("="))
 }
@@ -88,7 +91,8 @@ func isContentLine(line []byte) bool {
 	return ok
 }
 
-// appendUnindentedLines adds to a text or a picture the lines behind it that a careless program has not indented.
+// appendUnindentedLines appends to a text or base64 value the continuation lines that a
+// nonconforming program did not indent.
 func (s *lineScanner) appendUnindentedLines(l Property) Property {
 	separator := `\n`
 	if IsBase64(l) {
@@ -108,7 +112,8 @@ func (s *lineScanner) appendUnindentedLines(l Property) Property {
 	return l
 }
 
-// parseLine takes a line apart; false when it is none of these formats.
+// parseLine parses a content line. It returns false if the line does not have the syntax of
+// iCalendar or vCard.
 func parseLine(line string) (l Property, ok bool) {
 	end := strings.IndexAny(line, ";:")
 	if end < 0 {
@@ -125,7 +130,7 @@ func parseLine(line string) (l Property, ok bool) {
 	return Property{Group: group, Name: strings.ToUpper(name), RawParams: line[end:colon], Value: line[colon+1:]}, true
 }
 
-// IsValidName reports whether a line or a parameter can be called so.
+// IsValidName reports whether s is a valid name for a property or a parameter.
 func IsValidName(s string) bool {
 	return s != "" && !strings.ContainsFunc(s, func(r rune) bool {
 		return !('a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || r == '-' || r == '_')

@@ -8,10 +8,11 @@ import (
 	"unicode/utf8"
 )
 
-// maxLineBytes is the most bytes of a written line.
+// maxLineBytes is the maximum length of an output line before it is folded.
 const maxLineBytes = 75
 
-// Bytes returns the part as a file: UTF-8, CRLF, folded between letters.
+// Bytes serializes the component as a UTF-8 file with CRLF line endings. Lines are folded at
+// character boundaries.
 func (p *Component) Bytes() []byte { return p.appendTo(nil) }
 
 func (p *Component) appendTo(b []byte) []byte {
@@ -43,8 +44,9 @@ func appendFolded(b []byte, line string) []byte {
 	return append(append(b, line...), "\r\n"...)
 }
 
-// ContentHash returns 32 hex digits that stand for what the part says: whatever the order of its lines, and
-// without those that tell when and by which program it was written out.
+// ContentHash returns a hash of the component's content as 32 hex digits. The hash ignores the
+// order of the lines, and the lines that record when and by which program the component was
+// written.
 func (p *Component) ContentHash() string {
 	all := []string{p.Name}
 	for _, l := range p.Props {
@@ -59,7 +61,7 @@ func (p *Component) ContentHash() string {
 	return HashLines(all...)
 }
 
-// HashLines returns 32 hex digits that stand for some lines.
+// HashLines returns a hash of the given lines as 32 hex digits.
 func HashLines(lines ...string) string {
 	sum := sha256.Sum256([]byte(strings.Join(lines, "\n")))
 	return hex.EncodeToString(sum[:16])

@@ -10,14 +10,14 @@ import (
 
 const day = 24 * time.Hour
 
-// A stamp is a date or a time as a file has it.
+// dateTime is a DATE or DATE-TIME value as it appears in a file.
 type dateTime struct {
-	wallClock  time.Time // what the clock shows, written as if it were UTC
-	tz         *timeZone // nil: that of whoever looks
-	isDateOnly bool      // a whole day
+	wallClock  time.Time // wall-clock time, expressed as UTC
+	tz         *timeZone // nil means the viewer's time zone
+	isDateOnly bool      // a date without a time of day
 }
 
-// parseDateTime reads a date, or a time in a zone unless it says UTC.
+// parseDateTime parses a date or a time. A time is in the zone tz unless it is marked as UTC.
 func parseDateTime(text string, tz *timeZone) (dateTime, bool) {
 	text = strings.ToUpper(strings.TrimSpace(text))
 	if t, err := time.Parse("20060102", strings.TrimSuffix(text, "Z")); err == nil {
@@ -31,13 +31,14 @@ func parseDateTime(text string, tz *timeZone) (dateTime, bool) {
 	return dateTime{wallClock: t, tz: tz}, err == nil
 }
 
-// A length is a DURATION: days by the calendar, and then time as it passes.
+// eventDuration is a DURATION value. It consists of a number of calendar days followed by an exact
+// amount of elapsed time.
 type eventDuration struct {
 	days  int
 	exact time.Duration
 }
 
-// parseDuration reads one such as "P1DT2H"; one that goes back is none.
+// parseDuration parses a duration such as "P1DT2H". It rejects negative durations.
 func parseDuration(text string) (l eventDuration, ok bool) {
 	text, ok = strings.CutPrefix(strings.TrimPrefix(strings.ToUpper(strings.TrimSpace(text)), "+"), "P")
 	n := 0
@@ -58,10 +59,11 @@ func parseDuration(text string) (l eventDuration, ok bool) {
 	return l, ok
 }
 
-// maxDurationDays is the longest that something lasts.
+// maxDurationDays is the upper limit for the days of a duration.
 const maxDurationDays = 10_000 * 366
 
-// parseRules returns the RRULEs of a part, with their ends on the wall of a zone, which may be nil; false when one cannot be read.
+// parseRules parses the RRULE properties of a component. It converts each UNTIL to wall-clock time
+// in the zone tz, which may be nil. The result ok is false if a rule cannot be parsed.
 func parseRules(p *contentline.Component, tz *timeZone) (all []rrule.Rule, ok bool) {
 	ok = true
 	lines := p.GetAll("RRULE")
@@ -79,5 +81,5 @@ func parseRules(p *contentline.Component, tz *timeZone) (all []rrule.Rule, ok bo
 	return all, ok
 }
 
-// maxRules is how many rules of one part count; RFC 5545 allows one.
+// maxRules is the number of rules that are read from one component. RFC 5545 allows only one.
 const maxRules = 4

@@ -1,7 +1,8 @@
-// Package ical knows what the lines of iCalendar (RFC 5545) mean: when an event takes place, and how
-// the export of a whole calendar comes apart into one file for each event (RFC 4791 §4.1).
+// Package ical interprets iCalendar data (RFC 5545). It computes the occurrences of an event, and
+// splits the export of an entire calendar into one file per event (RFC 4791 §4.1).
 //
-// What it does not do: EXRULE, and RANGE=THISANDFUTURE, which changes only the one time that it names.
+// EXRULE is not supported. RANGE=THISANDFUTURE is not supported either: such an exception changes
+// only the single occurrence that it names.
 package ical
 
 import (
@@ -12,57 +13,61 @@ import (
 	"redhen/appliance/feature/organizer/rrule"
 )
 
-// ErrNotSingleEvent says that a calendar is not that of one event, to-do or note with one UID.
+// ErrNotSingleEvent means that a calendar does not consist of exactly one event, to-do or journal
+// entry with one UID.
 var ErrNotSingleEvent = errors.New("ical: not one event")
 
-// The most bytes that are kept of a text.
+// Limits in bytes on the text that is kept for an event.
 const (
 	maxTitleBytes = 500
 	maxNotesBytes = 4000
 )
 
-// Event is an event, a to-do or a note of a journal, with its exceptions. It never changes.
+// Event is an event, a to-do or a journal entry, together with its exceptions. It is immutable.
 type Event struct {
-	// UID names it in all calendars of the world.
+	// UID is the globally unique identifier of the event.
 	UID string
 	// ComponentName is "VEVENT", "VTODO" or "VJOURNAL".
 	ComponentName string
-	// MemorySize is about how many bytes of memory it takes.
+	// MemorySize is the approximate memory use of the event in bytes.
 	MemorySize int
 
 	entries []eventEntry
 }
 
-// EventText are what people read of an event. Notes end with "…" after 4,000 bytes.
+// EventText holds the text of an event that is displayed to users. Notes is truncated after 4,000
+// bytes and then ends with "…".
 type EventText struct{ Title, Location, Notes string }
 
-// An entry is the event itself, or one exception.
+// eventEntry is either the main component of an event or one of its exceptions.
 type eventEntry struct {
 	EventText
 	cancelled         bool
-	hasStart          bool // it has a start that can be read
-	hasInvalidRule    bool // it has a rule that cannot
+	hasStart          bool // the start could be parsed
+	hasInvalidRule    bool // a recurrence rule could not be parsed
 	start             dateTime
-	end, recurrenceID *dateTime // id is the time that an exception replaces
+	end, recurrenceID *dateTime // recurrenceID is the occurrence that an exception replaces
 	duration          eventDuration
 	rules             []rrule.Rule
 	extraDates        []recurrenceDate
 	excludedDates     []dateTime
 }
 
-// An extra is an RDATE, with an end or a length if it has its own.
+// recurrenceDate is the start of one occurrence, such as an RDATE, with its own end or duration if
+// it has one.
 type recurrenceDate struct {
 	start    dateTime
 	end      *dateTime
 	duration *eventDuration
 }
 
-// IsEntry reports whether a part is an event, a to-do or a note.
+// IsEntry reports whether a component is an event, a to-do or a journal entry.
 func IsEntry(p *contentline.Component) bool {
 	return p.Name == "VEVENT" || p.Name == "VTODO" || p.Name == "VJOURNAL"
 }
 
-// ParseEvent returns the one event of a VCALENDAR. Times that cannot be read are no error: it then never takes place.
+// ParseEvent returns the single event in a VCALENDAR. Times that cannot be parsed are not an error.
+// Such an event has no occurrences.
 func ParseEvent(calendar *contentline.Component, zones *ZoneCache) (*Event, error) {
 	r := newEntryParser(calendar, zones)
 	e := &Event{}
@@ -88,19 +93,20 @@ func ParseEvent(calendar *contentline.Component, zones *ZoneCache) (*Event, erro
 	return e, nil
 }
 
-// A reader reads the entries of one VCALENDAR.
+// entryParser parses the entries of one VCALENDAR.
 type entryParser struct {
-	zones          *ZoneCache
+	zones *ZoneCache
+	// embeddedZones holds the calendar's VTIMEZONE components, keyed by TZID.
 	embeddedZones  map[string]*contentline.Component
 	resolvedZones  map[string]*timeZone
-	zoneMemorySize int // of the zones that it has made
+	zoneMemorySize int // approximate memory use of the zones that it has built
 }
 
 func newEntryParser(calendar *contentline.Component, zones *ZoneCache) *entryParser {
 	return &entryParser{zones: zones, embeddedZones: zonesByTZID(calendar), resolvedZones: map[string]*timeZone{"": nil}}
 }
 
-// zonesByTZID returns the VTIMEZONEs by their TZID.
+// zonesByTZID returns the VTIMEZONE components of a calendar, keyed by TZID.
 func zonesByTZID(calendar *contentline.Component) map[string]*contentline.Component {
 	all := map[string]*contentline.Component{}
 	for _, p := range calendar.Children {
@@ -111,8 +117,9 @@ func zonesByTZID(calendar *contentline.Component) map[string]*contentline.Compon
 	return all
 }
 
-// resolveZone returns the zone of a line, nil when it has none that can be found. A name that is known goes
-// before the rules in the file: those are as old as the file.
+// resolveZone returns the time zone of a property, or nil if it has none that can be resolved. A
+// well-known zone name takes precedence over the rules in the file, because those are only as
+// recent as the file.
 func (r *entryParser) resolveZone(l contentline.Property) *timeZone {
 	id := l.ParamValue("TZID")
 	z, ok := r.resolvedZones[id]
@@ -131,7 +138,7 @@ func (r *entryParser) resolveZone(l contentline.Property) *timeZone {
 	return z
 }
 
-// parseTimeProperty returns the time of a line, nil when it has none.
+// parseTimeProperty returns the date or time in a property, or nil if it has none.
 func (r *entryParser) parseTimeProperty(l contentline.Property) *dateTime {
 	if s, ok := parseDateTime(l.Value, r.resolveZone(l)); ok {
 		return &s
@@ -159,7 +166,7 @@ func (r *entryParser) parseEntry(p *contentline.Component) eventEntry {
 		return e
 	}
 	e.start, e.hasStart = *start, true
-	if p.Get("X-MICROSOFT-CDO-ALLDAYEVENT").Text() == "TRUE" && start.wallClock.Equal(midnight(start.wallClock)) { // written as from midnight to midnight
+	if p.Get("X-MICROSOFT-CDO-ALLDAYEVENT").Text() == "TRUE" && start.wallClock.Equal(midnight(start.wallClock)) { // Outlook writes it as midnight to midnight
 		e.start = dateTime{wallClock: start.wallClock, isDateOnly: true}
 	}
 	e.duration, _ = parseDuration(p.Get("DURATION").Value)
@@ -167,7 +174,8 @@ func (r *entryParser) parseEntry(p *contentline.Component) eventEntry {
 	return e
 }
 
-// parseRecurrence reads when an entry takes place again, and when not.
+// parseRecurrence reads the recurrence rules, the additional dates and the excluded dates of an
+// entry.
 func (r *entryParser) parseRecurrence(p *contentline.Component, e *eventEntry) {
 	rules, ok := parseRules(p, e.start.tz)
 	e.rules, e.hasInvalidRule = rules, !ok

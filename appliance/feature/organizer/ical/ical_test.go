@@ -13,14 +13,16 @@ import (
 	"redhen/appliance/feature/organizer/rrule"
 )
 
-// parseCompactCalendar reads lines with spaces between them; "|" begins another event of the UID, "~" is a space.
+// parseCompactCalendar parses space-separated lines as an event. A "|" starts another event with
+// the same UID, and a "~" stands for a space.
 func parseCompactCalendar(lines string) *contentline.Component {
 	text := "BEGIN:VCALENDAR BEGIN:VEVENT UID:1 " + strings.ReplaceAll(lines, "|", "END:VEVENT BEGIN:VEVENT UID:1") + " END:VEVENT END:VCALENDAR"
 	parts, _ := contentline.Parse([]byte(strings.NewReplacer(" ", "\n", "~", " ").Replace(text)), 1_000_000)
 	return parts[0]
 }
 
-// occurrencesInWeek returns the times from Thursday, 26 March 2026, in Berlin; the clocks change on the 29th.
+// occurrencesInWeek formats the occurrences in the week from Thursday, 26 March 2026, in Berlin.
+// Daylight saving time starts on the 29th.
 func occurrencesInWeek(t *testing.T, lines string, limit int) (string, bool) {
 	zones := &ZoneCache{}
 	e, err := ParseEvent(parseCompactCalendar(lines), zones)
@@ -78,7 +80,8 @@ func TestEvent_ExpensiveRulesStopAndReportIncomplete(t *testing.T) {
 	}
 }
 
-// The zone of Outlook's file has a name that nobody knows, and the rules of New York.
+// TestTimeZone_EmbeddedRulesMatchIANAZone uses the Outlook sample file, whose zone has an unknown
+// name and the rules of New York.
 func TestTimeZone_EmbeddedRulesMatchIANAZone(t *testing.T) {
 	file, err := os.ReadFile("../testdata/outlook.ics")
 	if err != nil {
@@ -118,7 +121,8 @@ func TestSplit_SeparatesDistinctEventsWithSameUID(t *testing.T) {
 	}
 }
 
-// Whatever a file says, its times touch the span and do not end before they begin.
+// FuzzTimesTouchTheirSpan checks that, for any file, the occurrences overlap the requested range
+// and do not end before they start.
 func FuzzTimesTouchTheirSpan(f *testing.F) {
 	for _, name := range []string{"google.ics", "outlook.ics"} {
 		file, _ := os.ReadFile("../testdata/" + name)

@@ -8,41 +8,45 @@ import (
 	"redhen/appliance/feature/organizer/rrule"
 )
 
-// maxWorkPerEvent is how many days and times are looked at for one event: some milliseconds.
+// maxWorkPerEvent limits the number of candidate days and times that are examined for one event. It
+// corresponds to a few milliseconds.
 const maxWorkPerEvent = 200_000
 
-// Occurrence is one at which an event takes place.
+// Occurrence is a single instance of an event.
 type Occurrence struct {
 	EventText
-	// Start and End are in the zone of whoever looks. End is the first moment behind it; it is Start
-	// for what takes no time, and a midnight for what takes whole days.
+	// Start and End are in the viewer's time zone. End is exclusive. It equals Start for an event
+	// without a duration, and is a midnight for an all-day event.
 	Start, End time.Time
 	AllDay     bool
 	Cancelled  bool
 }
 
-// HasStart reports whether the event says when it is; a to-do need not.
+// HasStart reports whether the event has a start time. A to-do does not need one.
 func (e *Event) HasStart() bool {
 	return !slices.ContainsFunc(e.entries, func(n eventEntry) bool { return !n.hasStart })
 }
 
-// Occurrences returns up to most of the times that touch the span from one moment up to another, in no order.
-// Dates and times without a zone are taken to be in loc. all is false when there may be more: beyond
-// most, or because the rule takes too long to follow.
+// Occurrences returns up to limit occurrences that overlap the range [from, to), in no particular
+// order. Dates, and times without a zone, are interpreted in loc. The result complete is false if
+// there may be more occurrences, because the limit was reached or because expanding the rule takes
+// too long.
 func (e *Event) Occurrences(from, to time.Time, loc *time.Location, limit int) (times []Occurrence, complete bool) {
 	return new(ExpansionBudget).Occurrences(e, from, to, loc, limit)
 }
 
-// ExpansionBudget bounds the effort for all events of one page or query. The zero value is unspent.
+// ExpansionBudget limits the total work of expanding all events for one page or query. The zero
+// value is a full budget.
 type ExpansionBudget struct{ spent int }
 
-// Once maxTotalWork is spent, each further event gets only minWorkPerEvent, which ordinary rules do not need.
+// After maxTotalWork has been spent, each further event gets only minWorkPerEvent, which is enough
+// for ordinary rules.
 const (
 	maxTotalWork    = 25 * maxWorkPerEvent
 	minWorkPerEvent = 500
 )
 
-// Occurrences is Event.Occurrences within the bound.
+// Occurrences is like [Event.Occurrences], but charges the work to the budget.
 func (w *ExpansionBudget) Occurrences(e *Event, from, to time.Time, loc *time.Location, limit int) (times []Occurrence, complete bool) {
 	granted := max(minWorkPerEvent, min(maxWorkPerEvent, maxTotalWork-w.spent))
 	s := occurrenceSearch{from: from, to: to, viewerZone: &timeZone{loc: loc}, limit: limit, budget: rrule.Budget(granted)}
@@ -59,7 +63,7 @@ func (w *ExpansionBudget) Occurrences(e *Event, from, to time.Time, loc *time.Lo
 	return s.found, !s.limitReached && !s.budget.IsExhausted()
 }
 
-// A search collects the times of one event.
+// occurrenceSearch collects the occurrences of one event.
 type occurrenceSearch struct {
 	from, to     time.Time
 	viewerZone   *timeZone
@@ -69,14 +73,15 @@ type occurrenceSearch struct {
 	limitReached bool
 }
 
-// maxZoneOffset is more than any wall is away from UTC, and a change of the clocks.
+// maxZoneOffset exceeds any offset from UTC plus a daylight saving change.
 const maxZoneOffset = 27 * time.Hour
 
 func (s *occurrenceSearch) toInstant(t dateTime) time.Time {
 	return cmp.Or(t.tz, s.viewerZone).toInstant(t.wallClock, &s.budget)
 }
 
-// startWindow returns the times on the wall between which an entry must begin to touch the span.
+// startWindow returns the range of wall-clock times in which an occurrence must start in order to
+// overlap the requested range.
 func (s *occurrenceSearch) startWindow(n *eventEntry) (first, last time.Time) {
 	first = s.from.UTC().AddDate(0, 0, -n.duration.days).Add(-n.duration.exact)
 	if n.end != nil && n.end.wallClock.After(n.start.wallClock) {
@@ -85,7 +90,7 @@ func (s *occurrenceSearch) startWindow(n *eventEntry) (first, last time.Time) {
 	return first.Add(-2 * maxZoneOffset), s.to.UTC().Add(maxZoneOffset)
 }
 
-// expandRecurrence tries all times of an entry that no other entry replaces.
+// expandRecurrence collects all occurrences of an entry that are not replaced by an exception.
 func (s *occurrenceSearch) expandRecurrence(n *eventEntry, entries []eventEntry) {
 	if !s.budget.Spend(len(entries) + len(n.excludedDates)) {
 		return
@@ -94,7 +99,7 @@ func (s *occurrenceSearch) expandRecurrence(n *eventEntry, entries []eventEntry)
 	excluded := s.collectExclusions(n, entries, first.Add(-2*maxZoneOffset))
 	s.addIfInRange(n, recurrenceDate{start: n.start}, excluded)
 	for _, x := range n.extraDates {
-		if x.start.isDateOnly && !n.start.isDateOnly { // a day alone means the usual hour
+		if x.start.isDateOnly && !n.start.isDateOnly { // a date without a time uses the event's time of day
 			x.start = dateTime{wallClock: x.start.wallClock.Add(n.start.wallClock.Sub(midnight(n.start.wallClock))), tz: n.start.tz}
 		}
 		s.addIfInRange(n, x, excluded)
@@ -108,7 +113,8 @@ func (s *occurrenceSearch) expandRecurrence(n *eventEntry, entries []eventEntry)
 	}
 }
 
-// A gap is a time at which an entry does not take place, or not once more: a day on its wall, or a moment.
+// exclusion is a time at which an entry has no occurrence, or must not get a second one. It is
+// either a wall-clock day or an instant.
 type exclusion struct {
 	unixTime   int64
 	isWholeDay bool
@@ -116,7 +122,8 @@ type exclusion struct {
 
 func midnight(wall time.Time) time.Time { return wall.Truncate(day) }
 
-// collectExclusions returns the EXDATEs of an entry and the times that exceptions replace, from a time on.
+// collectExclusions returns the EXDATE values of an entry and the times that exceptions replace,
+// starting at first.
 func (s *occurrenceSearch) collectExclusions(n *eventEntry, entries []eventEntry, first time.Time) map[exclusion]bool {
 	all := slices.Clip(n.excludedDates)
 	for _, other := range entries {
@@ -138,8 +145,8 @@ func (s *occurrenceSearch) collectExclusions(n *eventEntry, entries []eventEntry
 	return excluded
 }
 
-// intendedDay returns the day that a time stands for in an event of whole days. Outlook names it by its
-// own midnight in UTC, which may be on the evening before.
+// intendedDay returns the day to which a time refers in an all-day event. Outlook writes the day as
+// its local midnight converted to UTC, which may fall on the previous evening.
 func intendedDay(t dateTime) time.Time {
 	if t.tz != nil && t.tz.loc == time.UTC {
 		return midnight(t.wallClock.Add(12 * time.Hour))
@@ -147,7 +154,8 @@ func intendedDay(t dateTime) time.Time {
 	return midnight(t.wallClock)
 }
 
-// addIfInRange keeps one time of an entry if it touches the span and is no gap; from then on it is one.
+// addIfInRange records an occurrence if it overlaps the requested range and is not excluded. It
+// then excludes that time, so that the occurrence is not recorded twice.
 func (s *occurrenceSearch) addIfInRange(n *eventEntry, x recurrenceDate, excluded map[exclusion]bool) {
 	if first, last := s.startWindow(n); x.start.wallClock.After(last) || x.start.wallClock.Before(first) && x.end == nil && x.duration == nil {
 		return
@@ -166,7 +174,8 @@ func (s *occurrenceSearch) addIfInRange(n *eventEntry, x recurrenceDate, exclude
 	}
 }
 
-// occurrenceEnd returns when one time of an entry ends. With a DTEND all times last as long as the first (RFC 5545 §3.8.5.3).
+// occurrenceEnd returns the end of one occurrence. If the entry has a DTEND, all occurrences last
+// as long as the first (RFC 5545 §3.8.5.3).
 func (s *occurrenceSearch) occurrenceEnd(n *eventEntry, x recurrenceDate, start time.Time) time.Time {
 	l := n.duration
 	switch {

@@ -12,26 +12,28 @@ import (
 	"redhen/appliance/feature/organizer/contentline"
 )
 
-// Why an entry of an export is left out.
+// Reasons why an entry of an export is skipped.
 var (
-	// ErrTruncated says that its end is missing.
+	// ErrTruncated means that the entry's END line is missing.
 	ErrTruncated = errors.New("ical: cut short")
-	// ErrInvalidDate says that its start, or the rule by which it repeats, cannot be read.
+	// ErrInvalidDate means that the entry's start, end or recurrence rule cannot be parsed.
 	ErrInvalidDate = errors.New("ical: no date")
 )
 
 // SplitEvent is one event of an export.
 type SplitEvent struct {
-	// Title is for people to know it by; it may be empty.
+	// Title identifies the event to users. It may be empty.
 	Title string
-	// Calendar is the file of its own: the event, its exceptions and the zones that they name.
+	// Calendar is a standalone VCALENDAR with the event, its exceptions and the time zones that
+	// they refer to.
 	Calendar *contentline.Component
-	// Err is ErrTruncated or ErrInvalidDate when there is no Calendar.
+	// Err is ErrTruncated or ErrInvalidDate if Calendar is nil.
 	Err error
 }
 
-// Split takes the VCALENDARs of an export apart; it changes them. An entry without a UID gets one that
-// follows from what it says, and so does one that has the UID of another event. METHOD is dropped.
+// Split splits the VCALENDAR components of an export into one calendar per event. It modifies its
+// input. An entry that has no UID, or has the UID of a different event, gets a UID derived from its
+// content. The METHOD property is dropped.
 func Split(calendars []*contentline.Component, zones *ZoneCache) (events []SplitEvent) {
 	s := splitter{zones: map[string]*contentline.Component{}, indexInGroup: map[[2]string]int{}, groups: map[string][]*contentline.Component{},
 		isoDatePattern: regexp.MustCompile(`(\d{4})-(\d\d)-(\d\d)(?:(T\d\d):(\d\d):(\d\d))?`)}
@@ -66,16 +68,16 @@ func (r *entryParser) validateEntry(p *contentline.Component) error {
 	return nil
 }
 
-// A splitter sorts entries by their UIDs.
+// splitter groups entries by UID.
 type splitter struct {
 	zones          map[string]*contentline.Component
-	uidOrder       []string // the UIDs
+	uidOrder       []string // in order of first appearance
 	groups         map[string][]*contentline.Component
-	indexInGroup   map[[2]string]int // the place in its group, by UID and RECURRENCE-ID
-	isoDatePattern *regexp.Regexp    // a date with the dashes and colons that scripts put into it
+	indexInGroup   map[[2]string]int // index within the group, keyed by UID and RECURRENCE-ID
+	isoDatePattern *regexp.Regexp    // matches dates with the dashes and colons that scripts add
 }
 
-// normalizeEntry gives an entry the form on which apps insist.
+// normalizeEntry rewrites an entry into the form that clients require.
 func (s *splitter) normalizeEntry(p *contentline.Component) {
 	for i, l := range p.Props {
 		if !slices.Contains([]string{"DTSTART", "DTEND", "DUE", "RECURRENCE-ID", "EXDATE", "RDATE", "DTSTAMP"}, l.Name) {
@@ -97,7 +99,8 @@ func (s *splitter) normalizeEntry(p *contentline.Component) {
 	}
 }
 
-// addEntry puts an entry into its group. Of two versions of one entry the newer stays.
+// addEntry adds an entry to the group of its UID. Of two versions of the same entry, the newer one
+// is kept.
 func (s *splitter) addEntry(p *contentline.Component) {
 	uid := p.Get("UID").Text()
 	key, group := [2]string{uid, p.Get("RECURRENCE-ID").Value}, s.groups[uid]
@@ -118,13 +121,14 @@ func (s *splitter) addEntry(p *contentline.Component) {
 	}
 }
 
-// isSameEvent reports whether two entries of one UID are the same event. Some programs give all events one UID.
+// isSameEvent reports whether two entries with the same UID are versions of the same event. Some
+// programs give all events the same UID.
 func isSameEvent(a, b *contentline.Component) bool {
 	same := func(name string) bool { return a.Get(name).Text() == b.Get(name).Text() }
 	return a.Get("RECURRENCE-ID").Name != "" || same("SUMMARY") && (same("DTSTART") || !same("SEQUENCE"))
 }
 
-// compareRevisions tells which of two entries says that it was changed later.
+// compareRevisions orders two entries by SEQUENCE and then by their modification time.
 func compareRevisions(a, b *contentline.Component) int {
 	sequence := func(p *contentline.Component) int { n, _ := strconv.Atoi(p.Get("SEQUENCE").Text()); return n }
 	return cmp.Or(cmp.Compare(sequence(a), sequence(b)), cmp.Compare(lastModified(a), lastModified(b)))
@@ -150,8 +154,8 @@ func (s *splitter) buildEvent(group []*contentline.Component) SplitEvent {
 	return SplitEvent{Title: truncatedText(group[0].Get("SUMMARY"), maxTitleBytes), Calendar: c}
 }
 
-// ShouldReplace reports whether the calendar of one event has news for another of the same UID: it says
-// something else, and the other was not changed later.
+// ShouldReplace reports whether an incoming event should replace an existing one with the same UID.
+// That is the case if the content differs and the existing event was not modified later.
 func ShouldReplace(incoming, existing *contentline.Component) bool {
 	entries := func(c *contentline.Component) *contentline.Component {
 		return &contentline.Component{Children: slices.DeleteFunc(slices.Clone(c.Children), func(p *contentline.Component) bool { return !IsEntry(p) })}

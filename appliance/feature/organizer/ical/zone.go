@@ -13,17 +13,18 @@ import (
 //go:embed windows.txt
 var windowsZones string
 
-// maxCachedZones is more than IANA has names.
+// maxCachedZones limits the size of the cache. It exceeds the number of IANA zone names.
 const maxCachedZones = 1000
 
-// ZoneCache finds time zones by their names, and has all events share them. The zero value is ready.
+// ZoneCache resolves time zone names and caches the results, so that all events share them. The
+// zero value is ready to use.
 type ZoneCache struct {
-	mu     sync.Mutex // guards known
+	mu     sync.Mutex // guards byName
 	byName map[string]*time.Location
 }
 
-// Lookup returns the zone that a TZID names, nil when it is unknown. It takes the names of IANA, also
-// behind a path as in "/mozilla.org/20050126_1/Europe/Berlin", and those of Windows.
+// Lookup returns the time zone for a TZID, or nil if it is unknown. It accepts Windows names and
+// IANA names, also after a path prefix as in "/mozilla.org/20050126_1/Europe/Berlin".
 func (z *ZoneCache) Lookup(id string) *time.Location {
 	z.mu.Lock()
 	defer z.mu.Unlock()
@@ -53,21 +54,21 @@ func loadLocation(id string) *time.Location {
 	return nil
 }
 
-// A zone is one that is known by name, or else the rules that its file brings.
+// timeZone is either a zone that is known by name or a set of rules from the file's VTIMEZONE.
 type timeZone struct {
 	loc         *time.Location
 	observances []observance
 }
 
-// A season is a STANDARD or DAYLIGHT of a VTIMEZONE.
+// observance is a STANDARD or DAYLIGHT component of a VTIMEZONE.
 type observance struct {
-	offsetFrom, offsetTo time.Duration // ahead of UTC, before and in it
-	start                time.Time     // on the wall, as the others
+	offsetFrom, offsetTo time.Duration // UTC offsets before and during the observance
+	start                time.Time     // wall-clock time, as are dates and rules
 	onsetDates           []time.Time
 	rules                []rrule.Rule
 }
 
-// utcOffset returns how far the wall is ahead of UTC at a moment.
+// utcOffset returns the zone's offset from UTC at the instant t.
 func (z *timeZone) utcOffset(t time.Time, budget *rrule.Budget) time.Duration {
 	if z.loc != nil {
 		_, seconds := t.In(z.loc).Zone()
@@ -85,7 +86,7 @@ func (z *timeZone) utcOffset(t time.Time, budget *rrule.Budget) time.Duration {
 	return offset
 }
 
-// lastOnset returns when the season last began, at a time on the wall or before.
+// lastOnset returns the latest start of the observance at or before a wall-clock time.
 func (s observance) lastOnset(wall time.Time, budget *rrule.Budget) (last time.Time, ok bool) {
 	last = s.start
 	for _, t := range s.onsetDates {
@@ -107,8 +108,9 @@ func (s observance) lastOnset(wall time.Time, budget *rrule.Budget) (last time.T
 	return last, !last.After(wall)
 }
 
-// toInstant returns when the wall shows a time. Of one that it shows twice the first is meant, and
-// one that it skips is read by the clock before the change (RFC 5545 §3.3.5).
+// toInstant converts a wall-clock time to an instant. A time that occurs twice refers to its first
+// occurrence. A time that the clocks skip is interpreted with the offset before the change (RFC
+// 5545 §3.3.5).
 func (z *timeZone) toInstant(wall time.Time, budget *rrule.Budget) time.Time {
 	before, after := z.utcOffset(wall.Add(-day), budget), z.utcOffset(wall.Add(day), budget)
 	if before != after && z.utcOffset(wall.Add(-before), budget) != before && z.utcOffset(wall.Add(-after), budget) == after {
@@ -117,7 +119,7 @@ func (z *timeZone) toInstant(wall time.Time, budget *rrule.Budget) time.Time {
 	return wall.Add(-before)
 }
 
-// parseObservances reads a VTIMEZONE.
+// parseObservances parses the observances of a VTIMEZONE.
 func parseObservances(p *contentline.Component) (all []observance) {
 	for _, child := range p.Children {
 		from, ok1 := parseUTCOffset(child.Get("TZOFFSETFROM").Text())

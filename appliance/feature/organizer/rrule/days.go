@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// matchesDay reports whether the rule means the day of a time.
+// matchesDay reports whether the day of t satisfies the rule.
 func (r *Rule) matchesDay(t time.Time) bool {
 	return allowsValue(r.months, int(t.Month())) &&
 		(len(r.monthDays) == 0 || allowsPosition(r.monthDays, t.Day(), daysInMonth(t))) &&
@@ -25,20 +25,22 @@ func (r *Rule) matchesWeekday(t time.Time) bool {
 	})
 }
 
-// matchesWeekNumber counts weeks as ISO 8601 does: each belongs to the year of its fourth day.
+// matchesWeekNumber reports whether t is in one of the rule's weeks. As in ISO 8601, a week belongs
+// to the year that contains its fourth day.
 func (r *Rule) matchesWeekNumber(t time.Time) bool {
 	fourth := t.AddDate(0, 0, 3-int(t.Weekday()-r.weekStart+7)%7)
 	week := (fourth.YearDay() + 6) / 7
 	return allowsPosition(r.weekNumbers, week, week+(daysInYear(fourth)-fourth.YearDay())/7)
 }
 
-// allowsValue reports whether a sorted list allows n; an empty one allows all.
+// allowsValue reports whether a sorted list contains n. An empty list allows every value.
 func allowsValue(list []int, n int) bool {
 	_, found := slices.BinarySearch(list, n)
 	return found || len(list) == 0
 }
 
-// allowsPosition reports whether a list names the nth of so many, from the beginning or from the end.
+// allowsPosition reports whether a list selects position n out of total. Negative values in the
+// list count from the end.
 func allowsPosition(list []int, n, total int) bool {
 	return allowsValue(list, n) || allowsValue(list, n-total-1)
 }

@@ -6,22 +6,24 @@ import (
 	"time"
 )
 
-const secondsPerDay = 24 * 60 * 60 // in seconds
+const secondsPerDay = 24 * 60 * 60
 
-// Budget is the work that may still be done, in days and times that are looked at.
+// Budget is the remaining amount of work, measured in candidate days and times that may be
+// examined.
 type Budget int
 
-// Spend takes n from the budget, and reports whether it had so much.
+// Spend subtracts n from the budget and reports whether the budget was sufficient.
 func (b *Budget) Spend(n int) bool {
 	*b -= Budget(n)
 	return !b.IsExhausted()
 }
 
-// IsExhausted reports whether work was left undone.
+// IsExhausted reports whether the budget was exceeded, so that some work was left undone.
 func (b *Budget) IsExhausted() bool { return *b < 0 }
 
-// Between gives the times of a rule that begins at start, from one time to another, both included, in
-// their order. The start is not among them, though it counts as the first. They end early when the budget is spent.
+// Between yields, in order, the occurrences in the range [from, to] of a rule that begins at start.
+// The start itself is not yielded, although it counts as the first occurrence. The sequence ends
+// early if the budget is exhausted.
 func (r Rule) Between(start, from, to time.Time, budget *Budget) iter.Seq[time.Time] {
 	if !r.Until.IsZero() && r.Until.Before(to) {
 		to = r.Until
@@ -31,7 +33,7 @@ func (r Rule) Between(start, from, to time.Time, budget *Budget) iter.Seq[time.T
 			return
 		}
 		w, begin := expander{r.withDefaults(start), start, budget}, from
-		if r.count > 0 || from.Before(start) { // what is counted must be walked
+		if r.count > 0 || from.Before(start) { // COUNT requires iterating from the start
 			begin = start
 		}
 		n := 1
@@ -48,7 +50,7 @@ func (r Rule) Between(start, from, to time.Time, budget *Budget) iter.Seq[time.T
 
 func wallTimeFromUnix(seconds int64) time.Time { return time.Unix(seconds, 0).UTC() }
 
-// withDefaults returns the rule with all that it takes from its start.
+// withDefaults returns the rule with its unspecified parts filled in from start.
 func (r Rule) withDefaults(start time.Time) Rule {
 	setDefault := func(list *[]int, when bool, n int) {
 		if when && len(*list) == 0 {
@@ -69,14 +71,15 @@ func (r Rule) withDefaults(start time.Time) Rule {
 	return r
 }
 
-// A walk goes through the periods of a rule: its years, or months, and so on down to seconds.
+// expander iterates over the periods of a rule, which are years, months and so on down to seconds.
 type expander struct {
 	Rule
 	start  time.Time
 	budget *Budget
 }
 
-// occurrences gives the times of all periods from that of one second to that of another.
+// occurrences yields the occurrences, in Unix seconds, in all periods from the one that contains
+// from to the one that contains to.
 func (w expander) occurrences(from, to int64) iter.Seq[int64] {
 	return func(yield func(int64) bool) {
 		offsets := w.timeOffsets()
@@ -101,12 +104,14 @@ func (w expander) occurrences(from, to int64) iter.Seq[int64] {
 
 func floorToMultiple(n, unit int64) int64 { return n - (n%unit+unit)%unit }
 
-// periodLength returns the length of a period: in months for years and months, else in seconds.
+// periodLength returns the length of a period, in months for yearly and monthly rules and in
+// seconds otherwise.
 func (w expander) periodLength() int64 {
 	return [...]int64{0, 1, 60, 60 * 60, secondsPerDay, 7 * secondsPerDay, 1, 12}[w.freq]
 }
 
-// toPeriodUnits returns a time in the measure of unit, counted so that periods begin at its multiples.
+// toPeriodUnits converts a time to the unit of periodLength, with an origin at which a period
+// begins.
 func (w expander) toPeriodUnits(t time.Time) int64 {
 	if w.freq >= monthly {
 		return int64(t.Year())*12 + int64(t.Month()) - 1
@@ -114,15 +119,16 @@ func (w expander) toPeriodUnits(t time.Time) int64 {
 	return t.Unix() - w.periodOrigin()
 }
 
-// periodOrigin is the second at which a period begins; the second 0 is on a Thursday.
+// periodOrigin returns a Unix time at which a period begins. Unix time 0 is on a Thursday.
 func (w expander) periodOrigin() int64 { return int64(w.weekStart-time.Thursday) * secondsPerDay }
 
-// periodIndex returns the number of the last period that begins at a second or before it; that of the start is 0.
+// periodIndex returns the index of the last period that begins at or before a Unix time. The period
+// that contains the start has index 0.
 func (w expander) periodIndex(at int64) int64 {
 	return (w.toPeriodUnits(wallTimeFromUnix(at)) - floorToMultiple(w.toPeriodUnits(w.start), w.periodLength())) / (w.periodLength() * int64(w.interval))
 }
 
-// periodBounds returns the first second of a period, and the first behind it.
+// periodBounds returns the first second of period n and the first second after it.
 func (w expander) periodBounds(n int64) (begin, end int64) {
 	at := floorToMultiple(w.toPeriodUnits(w.start), w.periodLength()) + n*w.periodLength()*int64(w.interval)
 	if w.freq < monthly {
@@ -132,7 +138,8 @@ func (w expander) periodBounds(n int64) (begin, end int64) {
 	return first.Unix(), first.AddDate(0, int(w.periodLength()), 0).Unix()
 }
 
-// baseTimes returns the days of a period that the rule means; of a period shorter than a day, its beginning if that is meant.
+// baseTimes returns the days in a period that match the rule. For a period shorter than a day, it
+// returns the start of the period if that matches.
 func (w expander) baseTimes(begin, end int64) (all []int64) {
 	if w.freq < daily {
 		h, m, s := wallTimeFromUnix(begin).Clock()
@@ -151,7 +158,8 @@ func (w expander) baseTimes(begin, end int64) (all []int64) {
 	return all
 }
 
-// timeOffsets returns how many seconds behind each base the rule has a time.
+// timeOffsets returns the offsets, in seconds from each base time, at which the rule has an
+// occurrence.
 func (w expander) timeOffsets() []int64 {
 	if !w.budget.Spend(max(len(w.hours), 1) * max(len(w.minutes), 1) * max(len(w.seconds), 1)) {
 		return nil
@@ -172,7 +180,8 @@ func (w expander) timeOffsets() []int64 {
 	return all
 }
 
-// selectedPositions gives those of the n times of a period that BYSETPOS means, counted from 0.
+// selectedPositions yields the zero-based indexes that BYSETPOS selects among the n occurrences of
+// a period.
 func (w expander) selectedPositions(n int) iter.Seq[int] {
 	if len(w.setPositions) == 0 {
 		return func(yield func(int) bool) {

@@ -1,8 +1,10 @@
-// Package rrule tells when something repeats, by the rules of RFC 5545 §3.3.10, with bounded work.
+// Package rrule expands recurrence rules (RFC 5545 §3.3.10) with a bounded amount of work.
 //
-// It knows no time zones: a time here is what a clock on the wall shows, written as if it were UTC.
-// It is not github.com/teambition/rrule-go, which begins at the first time whatever is asked for, cannot be
-// stopped, and never returns from FREQ=HOURLY;INTERVAL=2;BYHOUR=1 begun at noon.
+// The package does not handle time zones. All times are wall-clock times expressed as UTC.
+//
+// It is used instead of github.com/teambition/rrule-go, which always iterates from the first
+// occurrence, cannot be stopped, and never returns for FREQ=HOURLY;INTERVAL=2;BYHOUR=1 with a start
+// at noon.
 package rrule
 
 import (
@@ -13,7 +15,7 @@ import (
 	"time"
 )
 
-// ErrInvalidRule says that a text is no rule.
+// ErrInvalidRule means that a text is not a valid recurrence rule.
 var ErrInvalidRule = errors.New("recur: not a rule")
 
 type frequency int
@@ -28,29 +30,31 @@ const (
 	yearly
 )
 
-// Rule is an RRULE.
+// Rule is a parsed RRULE.
 type Rule struct {
-	// Until is the last time that may be one of the rule; zero means never.
+	// Until is the latest time at which the rule may have an occurrence. Zero means no end.
 	Until time.Time
-	// UntilIsUTC says that Until is in UTC: the caller, who knows the zone, puts the wall's time in its place.
+	// UntilIsUTC is true if Until is in UTC. The caller, which knows the time zone, must then
+	// replace Until with the wall-clock time.
 	UntilIsUTC bool
 
 	freq            frequency
 	interval, count int
 	weekStart       time.Weekday
 	weekdays        []nthWeekday
-	// The numbers of the BY parts, sorted; negative ones count from the end.
+	// The values of the BYxxx parts, sorted. Negative values count from the end.
 	seconds, minutes, hours, monthDays, yearDays, weekNumbers, months, setPositions []int
 }
 
-// A weekday is the nth of its month or year; 0 means each.
+// nthWeekday is a BYDAY value: the nth such weekday of its month or year, or every such weekday if
+// nth is 0.
 type nthWeekday struct {
 	day time.Weekday
 	nth int
 }
 
-// Parse reads a rule. Parts that it does not know are passed over; a rule of another calendar
-// than the Gregorian (RFC 7529) has only its first time.
+// Parse parses a rule and ignores unknown parts. A rule in a non-Gregorian calendar (RFC 7529) has
+// only its first occurrence.
 func Parse(text string) (Rule, error) {
 	r := Rule{interval: 1, weekStart: time.Monday}
 	nonGregorian := false

@@ -15,7 +15,8 @@ func mustParseTime(text string) time.Time {
 	return t
 }
 
-// The examples are those of RFC 5545 §3.8.5.3; want are the times behind the start, in the layout, and "." where they end.
+// TestBetween_RFCExamples checks the examples in RFC 5545 §3.8.5.3. The field want lists the
+// occurrences after the start, formatted with layout. A "." marks the end of the sequence.
 func TestBetween_RFCExamples(t *testing.T) {
 	const days, years, hours = "0102", "20060102", "02T1504"
 	for _, c := range []struct{ start, rule, layout, want string }{
@@ -35,7 +36,7 @@ func TestBetween_RFCExamples(t *testing.T) {
 		{"19970902T0900", "FREQ=MINUTELY;INTERVAL=90;COUNT=4", hours, "02T1030 02T1200 02T1330 ."},
 		{"19970902T1600", "FREQ=MINUTELY;INTERVAL=20;BYHOUR=9,16", hours, "02T1620 02T1640 03T0900 03T0920"},
 		{"19970902T1600", "FREQ=DAILY;BYHOUR=9,16;BYMINUTE=0,20,40", hours, "02T1620 02T1640 03T0900 03T0920"},
-		// Not from there:
+		// The following cases are not from the RFC.
 		{"19600229T0000", "freq=yearly;", years, "19640229 19680229"},
 		{"19690102T2200", "FREQ=HOURLY;INTERVAL=5;BYDAY=SA", hours, "04T0400 04T0900 04T1400 04T1900 11T0100"},
 		{"20260131T0900", "FREQ=MONTHLY;X-NAME=1", days, "0331 0531"},
@@ -71,7 +72,9 @@ func TestBetween_CostIndependentOfRuleAge(t *testing.T) {
 	}
 }
 
-// Whatever the rule, its times come in order, it ends, and a later span has the times that a walk from the start finds there.
+// FuzzASpanHasTheTimesOfTheWalk checks that, for any rule, the expansion terminates and yields its
+// occurrences in order. It also checks that a later range has the same occurrences as an expansion
+// from the start finds in that range.
 func FuzzASpanHasTheTimesOfTheWalk(f *testing.F) {
 	for _, rule := range []string{"FREQ=SECONDLY;COUNT=2000000000", "FREQ=HOURLY;INTERVAL=2;BYHOUR=1", "FREQ=YEARLY;BYMONTH=2;BYMONTHDAY=30",
 		"FREQ=YEARLY;INTERVAL=2147483647", "FREQ=WEEKLY;INTERVAL=3;WKST=FR;BYDAY=MO,FR;BYSETPOS=-1", "FREQ=YEARLY;BYWEEKNO=-1,1", "FREQ=MONTHLY;INTERVAL=5;BYDAY=-2WE"} {

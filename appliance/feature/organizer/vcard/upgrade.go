@@ -7,13 +7,14 @@ import (
 	"redhen/appliance/feature/organizer/contentline"
 )
 
-// IsLegacyVersion reports whether a card is of a version that today's apps do not take.
+// IsLegacyVersion reports whether a card has a vCard version that current clients do not accept.
 func IsLegacyVersion(p *contentline.Component) bool {
 	version := p.Get("VERSION").Text()
 	return version != "3.0" && version != "4.0"
 }
 
-// Normalize gives a card the form on which apps insist: version 3.0 unless it is 4.0, that line first, and a name.
+// Normalize rewrites a card into the form that clients require. The version becomes 3.0 unless it
+// is 4.0, the VERSION line comes first, and the card has a name.
 func Normalize(p *contentline.Component) {
 	version := contentline.Property{Name: "VERSION", Value: p.Get("VERSION").Text()}
 	if IsLegacyVersion(p) {
@@ -22,7 +23,7 @@ func Normalize(p *contentline.Component) {
 			p.Props[i] = upgradeProperty(l)
 		}
 	}
-	p.Children = nil // the card of an AGENT
+	p.Children = nil // drops the nested card of an AGENT
 	p.Props = slices.Insert(slices.DeleteFunc(p.Props, func(l contentline.Property) bool { return l.Name == "VERSION" }), 0, version)
 	if p.Get("FN").Text() == "" {
 		p.Set("FN", contentline.Escape(ParseCard(p).Name))
@@ -32,7 +33,7 @@ func Normalize(p *contentline.Component) {
 	}
 }
 
-// upgradeProperty returns a line of 2.1 as one of 3.0.
+// upgradeProperty converts a vCard 2.1 property to vCard 3.0.
 func upgradeProperty(l contentline.Property) contentline.Property {
 	switch {
 	case contentline.IsBase64(l):
@@ -57,7 +58,8 @@ func upgradeProperty(l contentline.Property) contentline.Property {
 	return l.WithParams(params)
 }
 
-// upgradeParam gives a parameter its name; false for one that 3.0 cannot have, such as Android's X-CUSTOM(…).
+// upgradeParam converts a vCard 2.1 parameter to a named 3.0 parameter. It returns false for a
+// parameter that 3.0 does not allow, such as Android's X-CUSTOM(…).
 func upgradeParam(p contentline.Param) (contentline.Param, bool) {
 	switch value := strings.ToUpper(strings.TrimSpace(p.Value)); {
 	case (p.Name == "" || p.Name == "ENCODING") && (value == "BASE64" || value == "B"):
@@ -72,8 +74,8 @@ func upgradeParam(p contentline.Param) (contentline.Param, bool) {
 	return p, contentline.IsValidName(p.Name)
 }
 
-// ShouldReplace reports whether a card has news for another of the same UID: it says something else,
-// and the other was not changed later.
+// ShouldReplace reports whether an incoming card should replace an existing one with the same UID.
+// That is the case if the content differs and the existing card was not modified later.
 func ShouldReplace(incoming, existing *contentline.Component) bool {
 	revision := func(p *contentline.Component) string {
 		return strings.NewReplacer("-", "", ":", "").Replace(p.Get("REV").Text())
@@ -81,8 +83,9 @@ func ShouldReplace(incoming, existing *contentline.Component) bool {
 	return incoming.ContentHash() != existing.ContentHash() && revision(incoming) >= revision(existing)
 }
 
-// PrepareImport returns the cards of an export, renewed, each with a UID of its own; it changes them. A card without
-// one gets one that follows from what it says, and so does one that has the UID of another card.
+// PrepareImport returns the cards of an export, normalized and each with a unique UID. It modifies
+// its input. A card that has no UID, or has the UID of a different card, gets a UID derived from
+// its content.
 func PrepareImport(cards []*contentline.Component) (all []*contentline.Component) {
 	indexByUID := map[string]int{}
 	for _, p := range cards {

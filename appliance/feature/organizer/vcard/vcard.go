@@ -1,5 +1,6 @@
-// Package vcard knows what the lines of a vCard mean: what people read of a contact, and how a card of
-// an old phone (vCard 2.1) becomes one that today's apps take (3.0, RFC 2426).
+// Package vcard interprets vCard data. It extracts the fields of a contact that are displayed to
+// users, and converts cards from old phones (vCard 2.1) to the version that current clients accept
+// (3.0, RFC 2426).
 package vcard
 
 import (
@@ -12,35 +13,38 @@ import (
 	"redhen/appliance/feature/organizer/contentline"
 )
 
-// Card is what people read of a contact.
+// Card holds the fields of a contact that are displayed to users.
 type Card struct {
-	// Name is the full name; for a card without one its organisation, mail or phone. It may be empty.
+	// Name is the full name. If the card has none, Name is its organisation, email address or phone
+	// number. It may be empty.
 	Name string
-	// Organisation has its departments behind it, with commas.
+	// Organisation is the name of the organisation followed by its departments, separated by
+	// commas.
 	Organisation string
-	// Phones, Mails and Addresses are in the order of the card; an address has its lines with commas between them.
+	// Phones, Emails and Addresses are in the order of the card. The lines of an address are
+	// separated by commas.
 	Phones, Emails, Addresses []ContactMethod
-	// Birthday is zero when there is none.
+	// Birthday is zero if the card has none.
 	Birthday Birthday
-	// IsGroup says that it is no contact, but a list of them.
+	// IsGroup is true if the card is a list of contacts rather than a contact.
 	IsGroup bool
 }
 
-// ContactMethod is one way to reach somebody.
+// ContactMethod is a phone number, an email address or a postal address.
 type ContactMethod struct {
-	// Kind is "mobile", "fax", "home", "work" or empty: a key, not a word for people.
+	// Kind is "mobile", "fax", "home", "work" or empty. It is a message key, not text for display.
 	Kind  string
 	Value string
 }
 
-// Birthday is a day of the year; Year is 0 when it is not known.
+// Birthday is a date of birth. Year is 0 if it is unknown.
 type Birthday struct {
 	Year  int
 	Month time.Month
 	Day   int
 }
 
-// ParseCard returns what a VCARD of any version says.
+// ParseCard extracts the displayed fields from a VCARD of any version.
 func ParseCard(p *contentline.Component) Card {
 	c := Card{
 		Organisation: joinNonEmpty(", ", p.Get("ORG").Fields(0)...),
@@ -58,7 +62,7 @@ func ParseCard(p *contentline.Component) Card {
 	return c
 }
 
-// MemorySize is about how many bytes of memory the card takes.
+// MemorySize returns the approximate memory use of the card in bytes.
 func (c Card) MemorySize() int {
 	n := 200 + len(c.Name) + len(c.Organisation)
 	for _, d := range slices.Concat(c.Phones, c.Emails, c.Addresses) {
@@ -90,13 +94,15 @@ func contactMethodKind(l contentline.Property) string {
 	return ""
 }
 
-// formatAddress puts the street first and the postal code before the town; no order is right in all countries.
+// formatAddress formats an ADR property with the street first and the postal code before the town.
+// No single order is correct in all countries.
 func formatAddress(l contentline.Property) string {
 	f := l.Fields(7)
 	return joinNonEmpty(", ", strings.Split(joinNonEmpty("\n", f[2], f[1], f[0], joinNonEmpty(" ", f[5], f[3]), f[4], f[6]), "\n")...)
 }
 
-// parseBirthday reads 1980-04-12, 19800412 and --0412, also with a time. Apple writes 1604 for a year that is not known.
+// parseBirthday parses 1980-04-12, 19800412 and --0412, optionally followed by a time. Apple writes
+// 1604 for an unknown year.
 func parseBirthday(l contentline.Property) Birthday {
 	text, _, _ := strings.Cut(l.Text(), "T")
 	if rest, ok := strings.CutPrefix(text, "--"); ok {

@@ -13,8 +13,9 @@ import (
 	"redhen/provision/statedir"
 )
 
-// Sweep drops the entries of versions that are not in the space, and wipes their prints.
-// It spares those that may come back: back is told when a version was first missed.
+// Sweep deletes the entries of versions that are missing from the space and wipes their thumbnails.
+// It spares the versions for which mayBeRestored returns true, and returns their number.
+// mayBeRestored receives the time at which the version was first found missing.
 func (s *Store) Sweep(now time.Time, exists func(Key) bool, mayBeRestored func(key Key, missingSince time.Time) bool) (spared int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -37,10 +38,11 @@ func (s *Store) Sweep(now time.Time, exists func(Key) bool, mayBeRestored func(k
 	return spared
 }
 
-// deadBytesAllowance is how many dead bytes are not worth a new file.
+// deadBytesAllowance is the amount of dead data, in bytes, that does not justify rewriting the
+// files.
 const deadBytesAllowance = 1 << 20
 
-// NeedsCompaction reports whether much of the files is dead.
+// NeedsCompaction reports whether a large part of the files is dead data.
 func (s *Store) NeedsCompaction() bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -52,8 +54,8 @@ func (s *Store) NeedsCompaction() bool {
 	return all > live+live/2+deadBytesAllowance || s.files.records.appendOffset > 4*RecordSize*int64(len(s.entries))+deadBytesAllowance || live == 0 && all > 0
 }
 
-// Compact writes the files anew, without what is dead. The shelf is used meanwhile; one
-// Compact or Sweep runs at a time.
+// Compact rewrites the files without their dead data. The store remains usable meanwhile. Only one
+// call to Compact or Sweep may run at a time.
 func (s *Store) Compact(ctx context.Context) (err error) {
 	next, err := s.openFiles(statedir.SuffixNew, os.O_CREATE|os.O_TRUNC)
 	if err == nil {
@@ -67,7 +69,8 @@ func (s *Store) Compact(ctx context.Context) (err error) {
 	return nil
 }
 
-// forEachFile calls fn with the names of both files, if they are on a disk.
+// forEachFile calls fn with the name of each of the two files. It does nothing for an in-memory
+// store.
 func (s *Store) forEachFile(fn func(name string) error) error {
 	if s.cfg.Path == "" {
 		return nil
@@ -75,6 +78,7 @@ func (s *Store) forEachFile(fn func(name string) error) error {
 	return errors.Join(fn(s.cfg.Path+statedir.SuffixThumbnails), fn(s.cfg.Path+statedir.SuffixPhotoMetadata))
 }
 
+// compactInto copies all live thumbnails to next and then switches the store to those files.
 func (s *Store) compactInto(ctx context.Context, next *storeFiles) error {
 	s.mu.RLock()
 	keys := slices.SortedFunc(maps.Keys(s.entries), func(a, b Key) int {
@@ -95,7 +99,8 @@ func (s *Store) compactInto(ctx context.Context, next *storeFiles) error {
 	return s.finishCompaction(next, moved)
 }
 
-// copyThumbnail copies one print, unless it is moved already. mu is held.
+// copyThumbnail copies one thumbnail to next unless it has already been copied. The caller must
+// hold mu.
 func (s *Store) copyThumbnail(key Key, next *storeFiles, moved map[Key]fileExtent) (err error) {
 	if moved[key].size > 0 {
 		return nil
@@ -111,8 +116,9 @@ func (s *Store) copyThumbnail(key Key, next *storeFiles, moved map[Key]fileExten
 	return err
 }
 
-// finishCompaction moves what came meanwhile, and puts the new files in place. Where only one of them
-// gets there, no print is found where its entry says, and all wait again. mu is held.
+// finishCompaction copies the thumbnails that were added during compaction and renames the new
+// files into place. If only one of the renames succeeds, the entries point to the wrong offsets,
+// and their thumbnails revert to StatePending. The caller must hold mu.
 func (s *Store) finishCompaction(next *storeFiles, moved map[Key]fileExtent) error {
 	if s.closed {
 		return os.ErrClosed
@@ -141,7 +147,7 @@ func (s *Store) finishCompaction(next *storeFiles, moved map[Key]fileExtent) err
 	return nil
 }
 
-// HasStaleEntries reports whether the shelf has a version that is not in the space.
+// HasStaleEntries reports whether the store holds a version that is missing from the space.
 func (s *Store) HasStaleEntries(exists func(Key) bool) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

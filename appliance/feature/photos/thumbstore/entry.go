@@ -9,57 +9,61 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// Key names a version of a file, at every box.
+// Key identifies one version of a file. All boxes compute the same key for a version.
 type Key uint64
 
-// KeyForVersion returns the key of a version.
+// KeyForVersion returns the key of the file version v.
 func KeyForVersion(v catalog.WriteID) Key {
 	var buf [96]byte
 	sum := sha256.Sum256(bigEndian.AppendUint64(bigEndian.AppendUint64(append(buf[:0], v.Box...), v.Incarnation), v.Seq))
 	return Key(bigEndian.Uint64(sum[:]))
 }
 
-// String returns 16 hex digits.
+// String returns the key as 16 hex digits.
 func (k Key) String() string { return fmt.Sprintf("%016x", uint64(k)) }
 
-// State says how it is with the print of a version.
+// State describes whether the thumbnail of a file version exists.
 type State uint8
 
-// The states. They are stored and sent.
+// The thumbnail states. Their values are stored on disk and sent to other boxes.
 const (
-	StatePending     State = iota // it is still to be made
-	StateGenerated                // it was made
-	StateUnavailable              // none can be made
-	stateTombstone                // in a record: the entry is no more
+	StatePending     State = iota // the thumbnail has yet to be generated
+	StateGenerated                // the thumbnail has been generated
+	StateUnavailable              // no thumbnail can be generated
+	stateTombstone                // only in a disk record: the entry was deleted
 )
 
-// Entry is what the bytes of a version tell. It is small: a box has one for each photo in memory.
+// Entry holds the metadata extracted from the content of one file version. It is kept small because
+// a box holds an entry for every photo in memory.
 type Entry struct {
-	// ContentHash is equal for equal bytes.
+	// ContentHash is equal for files with identical content.
 	ContentHash uint64
-	// TakenUnix is the date of package taken, in seconds since 1970; zero for none.
+	// TakenUnix is the capture time that package photometa extracted, in seconds since 1970. It is
+	// zero if the file has none.
 	TakenUnix int64
-	// DurationMillis is that of a film, in milliseconds.
+	// DurationMillis is the duration of a video in milliseconds.
 	DurationMillis uint32
-	// Width and Height are those of the upright picture; zero when not known.
+	// Width and Height are the dimensions of the upright image. They are zero if unknown.
 	Width, Height uint16
 
 	extent       fileExtent
-	missingSince uint32 // when it was first missed in the space, in minutes since 1970; zero: it is there
+	missingSince uint32 // when first found missing from the space, in minutes since 1970; 0 if present
 
-	// IsUTC says that When is UTC, not the clock on a wall.
+	// IsUTC reports whether TakenUnix is in UTC rather than local wall-clock time.
 	IsUTC bool
 	State State
-	// DecoderVersion is the edition of the decoders that found None; zero when none of them was for it.
+	// DecoderVersion is the version of the decoders that set State to StateUnavailable. It is zero
+	// if no decoder handles the file.
 	DecoderVersion uint8
 }
 
+// withoutThumbnail returns a copy of e that is pending and has no stored thumbnail.
 func (e Entry) withoutThumbnail() Entry {
 	e.State, e.extent = StatePending, fileExtent{}
 	return e
 }
 
-// RecordSize is the length of an entry with its key, on the disk and between boxes.
+// RecordSize is the size in bytes of an encoded entry and its key, both on disk and between boxes.
 const RecordSize = 64
 
 const recordFormat = 1
@@ -68,13 +72,14 @@ var bigEndian = binary.BigEndian
 
 func checksum(b []byte) uint32 { return crc32.ChecksumIEEE(b) }
 
-// AppendEntry appends the record of an entry for another box.
+// AppendEntry appends to b the record of an entry for transfer to another box. It omits the fields
+// that are local to this box.
 func AppendEntry(b []byte, key Key, e Entry) []byte {
 	e.extent, e.missingSince = fileExtent{}, 0
 	return appendRecord(b, key, e)
 }
 
-// ParseEntry reads what Append wrote.
+// ParseEntry decodes a record written by [AppendEntry].
 func ParseEntry(b []byte) (key Key, e Entry, ok bool) {
 	key, e, ok = parseRecord(b)
 	e.extent, e.missingSince = fileExtent{}, 0
@@ -89,10 +94,12 @@ func appendRecord(b []byte, key Key, e Entry) []byte {
 	r = bigEndian.AppendUint64(bigEndian.AppendUint64(bigEndian.AppendUint64(r, uint64(key)), e.ContentHash), uint64(e.TakenUnix))
 	r = bigEndian.AppendUint16(bigEndian.AppendUint16(bigEndian.AppendUint32(r, e.DurationMillis), e.Width), e.Height)
 	r = bigEndian.AppendUint32(bigEndian.AppendUint32(bigEndian.AppendUint32(r, e.extent.blockOffset), e.extent.size), e.missingSince)
-	r = r[:RecordSize-4] // the rest is for later releases
+	r = r[:RecordSize-4] // the remaining bytes are reserved for later releases
 	return append(b, bigEndian.AppendUint32(r, checksum(r))...)
 }
 
+// parseRecord decodes a record including its box-local fields. It returns false if the record is
+// truncated, corrupt or in an unknown format.
 func parseRecord(b []byte) (key Key, e Entry, ok bool) {
 	if len(b) < RecordSize || b[0] != recordFormat || State(b[1]) > stateTombstone || checksum(b[:RecordSize-4]) != bigEndian.Uint32(b[RecordSize-4:]) {
 		return 0, Entry{}, false

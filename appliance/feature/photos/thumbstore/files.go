@@ -11,23 +11,27 @@ import (
 )
 
 const (
-	thumbAlignment  = 16    // prints begin at multiples of it: 32 bits reach 64 GB
-	thumbHeaderSize = 8 + 4 // before a JPEG stand its key and its checksum
+	thumbAlignment  = 16    // thumbnails start at multiples of this, so 32 bits address 64 GB
+	thumbHeaderSize = 8 + 4 // each JPEG is preceded by its key and its checksum
 )
 
-// fileExtent is where a print is in its file; zero is nowhere.
+// fileExtent is the location of a thumbnail in the thumbnail file. The zero value means that none
+// is stored.
 type fileExtent struct {
-	blockOffset uint32 // in units
-	size        uint32 // of the JPEG, in bytes
+	blockOffset uint32 // in units of thumbAlignment
+	size        uint32 // length of the JPEG in bytes
 }
 
 func (p fileExtent) startOffset() int64 { return int64(p.blockOffset) * thumbAlignment }
+
+// paddedSize returns the number of bytes that the thumbnail occupies, including its header and
+// padding.
 func (p fileExtent) paddedSize() int64 {
 	return (thumbHeaderSize + int64(p.size) + thumbAlignment - 1) / thumbAlignment * thumbAlignment
 }
 func (p fileExtent) endOffset() int64 { return p.startOffset() + p.paddedSize() }
 
-// randomAccessFile is what a shelf needs of one.
+// randomAccessFile is the subset of file operations that a Store needs.
 type randomAccessFile interface {
 	io.ReaderAt
 	io.WriterAt
@@ -35,13 +39,13 @@ type randomAccessFile interface {
 	Truncate(size int64) error
 }
 
-// appendFile is a file that grows at its end.
+// appendFile is a file that grows only at its end.
 type appendFile struct {
 	randomAccessFile
-	appendOffset int64 // what a write left behind it is written over
+	appendOffset int64 // append offset; bytes that a write left beyond it are overwritten
 }
 
-// openAppendFile opens a file of whole steps of bytes.
+// openAppendFile opens a file and rounds its append offset down to a multiple of alignment bytes.
 func openAppendFile(disk vfs.FS, name string, flag int, alignment int64) (appendFile, error) {
 	f, err := disk.OpenFile(name, os.O_RDWR|flag)
 	if err != nil {
@@ -57,14 +61,15 @@ func openAppendFile(disk vfs.FS, name string, flag int, alignment int64) (append
 
 func (t *appendFile) append(b []byte) error {
 	if _, err := t.WriteAt(b, t.appendOffset); err != nil {
-		t.Truncate(t.appendOffset) // a full disk gets back what it can
+		t.Truncate(t.appendOffset) // on a full disk, free as much of the partial write as possible
 		return err
 	}
 	t.appendOffset += int64(len(b))
 	return nil
 }
 
-// storeFiles is the two files of a shelf; zero before they are made.
+// storeFiles holds the two files of a Store: the entry records and the thumbnails. It is zero until
+// the files are created.
 type storeFiles struct{ records, thumbnails appendFile }
 
 func (p *storeFiles) close() {
@@ -74,6 +79,7 @@ func (p *storeFiles) close() {
 	}
 }
 
+// appendThumbnail appends a thumbnail with its header and returns its location.
 func (p *storeFiles) appendThumbnail(key Key, jpeg []byte) (fileExtent, error) {
 	if len(jpeg) == 0 || len(jpeg) > MaxThumbnailBytes || p.thumbnails.appendOffset/thumbAlignment > math.MaxUint32 {
 		return fileExtent{}, errors.New("it does not fit")
@@ -84,7 +90,8 @@ func (p *storeFiles) appendThumbnail(key Key, jpeg []byte) (fileExtent, error) {
 	return at, p.thumbnails.append(b[:cap(b)])
 }
 
-// readThumbnail returns a print, nil unless it is whole, and that of the key.
+// readThumbnail returns the thumbnail stored at an extent. It returns nil unless the thumbnail is
+// intact and belongs to key.
 func (p *storeFiles) readThumbnail(key Key, at fileExtent) []byte {
 	if at.size == 0 || p.thumbnails.randomAccessFile == nil {
 		return nil
@@ -96,7 +103,8 @@ func (p *storeFiles) readThumbnail(key Key, at fileExtent) []byte {
 	return b[thumbHeaderSize:]
 }
 
-// wipeThumbnail writes zeros over a print, if it is the one of the key. That needs no room.
+// wipeThumbnail overwrites a thumbnail with zeros if it belongs to key. Overwriting needs no free
+// disk space.
 func (p *storeFiles) wipeThumbnail(key Key, at fileExtent) {
 	if at.size == 0 || p.thumbnails.randomAccessFile == nil {
 		return
@@ -107,7 +115,7 @@ func (p *storeFiles) wipeThumbnail(key Key, at fileExtent) {
 	}
 }
 
-// memoryFile is a file for a shelf without a disk.
+// memoryFile is an in-memory file for a Store that has no disk.
 type memoryFile struct {
 	mu   sync.RWMutex
 	data []byte

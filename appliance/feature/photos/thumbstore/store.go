@@ -1,6 +1,8 @@
-// Package thumbstore keeps what a box knows of the photos of one space, and a small JPEG of each,
-// in two files that grow at their ends. Nothing in them is synced, and nothing is believed
-// without its checksum: what is lost with them is made again.
+// Package thumbstore stores the metadata and a JPEG thumbnail of each photo in one space (a tree of
+// files).
+//
+// The data lives in two append-only files that are never synced. Every record and thumbnail is
+// verified against its checksum before use. Anything that is lost or corrupt is generated again.
 package thumbstore
 
 import (
@@ -15,34 +17,37 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// MaxThumbnailBytes is the largest print, in bytes.
+// MaxThumbnailBytes is the maximum size of a thumbnail in bytes.
 const MaxThumbnailBytes = 1 << 20
 
-// ErrNotStored says that a print was not written: the disk has no room, or the shelf is closed.
+// ErrNotStored indicates that a thumbnail was not written because the disk is full or the store is
+// closed.
 var ErrNotStored = errors.New("print not kept")
 
-// Config says where a Shelf is. The zero Config is one in memory.
+// Config specifies where a Store keeps its data. The zero Config describes an in-memory store.
 type Config struct {
-	// Path is that of its files without their endings. They are made with the first entry.
+	// Path is the path of the store's files without their extensions. The files are created when
+	// the first entry is written.
 	Path string
-	// Disk has them; nil means that of the machine.
+	// Disk is the file system that holds the files. Nil means the operating system's file system.
 	Disk vfs.FS
-	// HasFreeSpace reports whether more may be written; nil means always.
+	// HasFreeSpace reports whether more data may be written. Nil means that writing is always
+	// allowed.
 	HasFreeSpace func() bool
 }
 
-// Store has the entries and prints of one space. It is safe for concurrent use.
+// Store holds the entries and thumbnails of one space. It is safe for concurrent use.
 type Store struct {
 	cfg Config
 
-	mu          sync.RWMutex // guards what follows
+	mu          sync.RWMutex // guards the fields below
 	entries     map[Key]Entry
 	files       storeFiles
 	changeCount uint64
 	closed      bool
 }
 
-// Open reads the entries of a shelf. What cannot be read is not there.
+// Open opens a store and loads its entries. Entries that cannot be read are treated as absent.
 func Open(cfg Config) *Store {
 	if cfg.Disk == nil {
 		cfg.Disk = vfs.OS{}
@@ -60,7 +65,7 @@ func Open(cfg Config) *Store {
 	return s
 }
 
-// openFiles opens both files, with more behind their names.
+// openFiles opens both files of the store, with suffix appended to their names.
 func (s *Store) openFiles(suffix string, flag int) (p storeFiles, err error) {
 	if s.cfg.Path == "" {
 		return storeFiles{records: appendFile{randomAccessFile: &memoryFile{}}, thumbnails: appendFile{randomAccessFile: &memoryFile{}}}, nil
@@ -80,7 +85,8 @@ func (s *Store) openFiles(suffix string, flag int) (p storeFiles, err error) {
 	return p, nil
 }
 
-// loadEntries reads all records. Of those with one key the last counts.
+// loadEntries reads all records into memory. If several records have the same key, the last one
+// wins.
 func (s *Store) loadEntries() {
 	block := make([]byte, 1024*RecordSize)
 	for at := int64(0); at < s.files.records.appendOffset; at += int64(len(block)) {
@@ -103,7 +109,8 @@ func (s *Store) loadEntries() {
 	}
 }
 
-// Close closes the files. What the shelf knows can still be read, and nothing is written.
+// Close closes the files. Afterwards the entries in memory can still be read, but nothing is
+// written to disk.
 func (s *Store) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -111,7 +118,7 @@ func (s *Store) Close() {
 	s.files, s.closed = storeFiles{}, true
 }
 
-// Get returns the entry of a version.
+// Get returns the entry of a file version.
 func (s *Store) Get(key Key) (Entry, bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -119,14 +126,15 @@ func (s *Store) Get(key Key) (Entry, bool) {
 	return e, ok
 }
 
-// ChangeCount counts how often an entry was put or dropped.
+// ChangeCount returns the number of times that an entry was stored or deleted.
 func (s *Store) ChangeCount() uint64 {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return s.changeCount
 }
 
-// FindByContentHash returns a version with the same bytes whose print is here.
+// FindByContentHash returns the key of a file version that has the given content hash and a
+// thumbnail in this store.
 func (s *Store) FindByContentHash(content uint64) (Key, bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -138,7 +146,8 @@ func (s *Store) FindByContentHash(content uint64) (Key, bool) {
 	return 0, false
 }
 
-// Thumbnail returns the print of a version, nil when it is not here. One that is damaged waits again from then on.
+// Thumbnail returns the thumbnail of a file version, or nil if the store does not have it. If the
+// thumbnail is corrupt, its entry reverts to StatePending.
 func (s *Store) Thumbnail(key Key) []byte {
 	s.mu.RLock()
 	e := s.entries[key]
@@ -154,8 +163,11 @@ func (s *Store) Thumbnail(key Key) []byte {
 	return jpeg
 }
 
-// Put keeps an entry, and its print unless that is nil. A print that is here stays, with its entry.
-// After ErrNotStored the version waits for its print; entries are kept in memory whatever the disk says.
+// Put stores an entry and, unless jpeg is nil, its thumbnail. If the version already has a stored
+// thumbnail, that thumbnail and its entry are left unchanged.
+//
+// If Put returns [ErrNotStored], the version remains in StatePending. The entry is kept in memory
+// even if the disk write fails.
 func (s *Store) Put(key Key, e Entry, jpeg []byte) (err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -178,7 +190,8 @@ func (s *Store) Put(key Key, e Entry, jpeg []byte) (err error) {
 	return err
 }
 
-// setEntry changes an entry, on the disk as well as it can. mu is held.
+// setEntry updates an entry in memory and, on a best-effort basis, on disk. The caller must hold
+// mu.
 func (s *Store) setEntry(key Key, e Entry) {
 	if s.changeCount++; e.State == stateTombstone {
 		delete(s.entries, key)
@@ -186,11 +199,12 @@ func (s *Store) setEntry(key Key, e Entry) {
 		s.entries[key] = e
 	}
 	if s.cfg.Path != "" && s.ensureWritable() == nil {
-		s.files.records.append(appendRecord(nil, key, e)) // without it, the next start knows less
+		s.files.records.append(appendRecord(nil, key, e)) // on failure, the entry is merely missing after a restart
 	}
 }
 
-// ensureWritable makes the files, and says why nothing can be written. mu is held.
+// ensureWritable creates the files if necessary. It returns an error if nothing can be written. The
+// caller must hold mu.
 func (s *Store) ensureWritable() (err error) {
 	switch {
 	case s.closed:

@@ -30,7 +30,7 @@ func must(t testing.TB, err error) {
 	}
 }
 
-// newFilledStore returns a shelf with the keys from 1 to n.
+// newFilledStore returns a store that holds the keys 1 to n.
 func newFilledStore(t *testing.T, cfg *thumbstore.Config, n, size int) *thumbstore.Store {
 	cfg.Path = filepath.Join(t.TempDir(), "prints", "space")
 	s := thumbstore.Open(*cfg)
@@ -41,7 +41,8 @@ func newFilledStore(t *testing.T, cfg *thumbstore.Config, n, size int) *thumbsto
 	return s
 }
 
-// countIntactThumbnails counts the right prints, and fails on all that is wrong.
+// countIntactThumbnails returns the number of correct thumbnails. It fails the test if any entry or
+// thumbnail is wrong.
 func countIntactThumbnails(t *testing.T, s *thumbstore.Store, n, size int) (intact int) {
 	t.Helper()
 	for key := thumbstore.Key(1); int(key) <= n; key++ {
@@ -79,7 +80,7 @@ func TestStore_CorruptionLosesOnlyAffectedThumbnails(t *testing.T) {
 			bad[at] ^= 1 << random.IntN(8)
 		case 1:
 			bad, want = bad[:at], at*n/len(bad)
-		case 2: // the length was written, the bytes were not
+		case 2: // the file length reached the disk, but the data did not
 			clear(bad[at:])
 			want = at * n / len(bad)
 		}
@@ -99,13 +100,15 @@ func TestStore_CorruptionLosesOnlyAffectedThumbnails(t *testing.T) {
 	}
 }
 
-// faultyDisk takes so many more bytes, and fails to rename what has a name.
+// faultyDisk is a file system that accepts only freeBytes more bytes. It fails any rename whose
+// target ends in failRenameSuffix.
 type faultyDisk struct {
 	vfs.OS
 	freeBytes        int
 	failRenameSuffix string
 }
 
+// limitedFile is a file whose writes count against the free bytes of a faultyDisk.
 type limitedFile struct {
 	vfs.File
 	*faultyDisk
@@ -155,6 +158,7 @@ func TestStore_FullDiskKeepsStoredThumbnails(t *testing.T) {
 	}
 }
 
+// sweepKeysAbove deletes all entries whose keys are greater than keep.
 func sweepKeysAbove(s *thumbstore.Store, keep thumbstore.Key) {
 	s.Sweep(time.Now(), func(k thumbstore.Key) bool { return k <= keep }, func(thumbstore.Key, time.Time) bool { return false })
 }

@@ -1,5 +1,6 @@
-// Package thumbsync is how boxes ask each other for the facts and pictures of photos, so that
-// each is made once. A box of an older release does not offer it, and is passed over.
+// Package thumbsync implements the protocol by which boxes request photo metadata and thumbnails
+// from each other, so that each is computed only once. Boxes that run an older release do not offer
+// the service and are skipped.
 package thumbsync
 
 import (
@@ -18,35 +19,36 @@ import (
 
 const serviceName = "redhen/prints/1"
 
-// Limits of a call.
+// Limits of a single request.
 const (
 	MaxKeysPerRequest = 4096
 	MaxJPEGBytes      = 4 << 20
 	maxPathBytes      = 1<<16 - 1
 
-	requestTimeout = 3 * time.Minute // for all of a call: a picture may wait for its turn, and take a minute
+	requestTimeout = 3 * time.Minute // for the whole request: an image may be queued and then take a minute
 )
 
-// Network reaches the other boxes of the circle.
+// Network opens and accepts streams to and from the other boxes of the circle.
 type Network interface {
 	Dial(ctx context.Context, to ident.BoxID, serviceName string) (transport.Stream, error)
 	Handle(serviceName string, fn func(ctx context.Context, from ident.BoxID, s transport.Stream))
 }
 
-// Operation is what a call is for. One that a box does not know gets no items.
+// Operation specifies what a Request asks for. A box returns no items for an operation that it does
+// not know.
 type Operation uint8
 
-// The wants. Those from Make on are about the one version that has Request.Path.
+// The operations. OpGenerate and those after it apply to the single file version at Request.Path.
 const (
-	OpGetMetadata        Operation = iota + 1 // the entries that the box has
-	OpGetThumbnails                           // the same with their prints
-	OpGenerate                                // a print, made when the box has time
-	OpGenerateUrgently                        // a print for which somebody waits
-	OpGenerateFullScreen                      // a picture for a whole screen
-	OpStoreThumbnail                          // nothing: Request.JPEG is a print that a browser drew
+	OpGetMetadata        Operation = iota + 1 // return the entries that the box has
+	OpGetThumbnails                           // return the entries with their thumbnails
+	OpGenerate                                // generate a thumbnail when the box has time
+	OpGenerateUrgently                        // generate a thumbnail that a user is waiting for
+	OpGenerateFullScreen                      // generate a full-screen image
+	OpStoreThumbnail                          // store Request.JPEG, a thumbnail rendered by a browser
 )
 
-// Request is a question about one space.
+// Request is a request that concerns one space (a tree of files).
 type Request struct {
 	Op    Operation
 	Space ident.ShardID
@@ -55,11 +57,12 @@ type Request struct {
 	JPEG  []byte
 }
 
-// ResponseItem is the answer for one version. There is none for those of which the box has nothing.
+// ResponseItem is the response for one file version. A box sends no item for a version about which
+// it has no data.
 type ResponseItem struct {
 	Key   thumbstore.Key
 	Entry thumbstore.Entry
-	JPEG  []byte // nil: none
+	JPEG  []byte // nil if there is no image
 }
 
 var (
@@ -67,7 +70,7 @@ var (
 	errMalformed = errors.New("garbled")
 )
 
-// SendRequest calls a box, and hands its items to each as they come.
+// SendRequest sends a request to a box and calls onItem for each item as it arrives.
 func SendRequest(ctx context.Context, net Network, box ident.BoxID, c Request, onItem func(ResponseItem)) error {
 	if len(c.Keys) > MaxKeysPerRequest || len(c.Path) > maxPathBytes {
 		return errors.New("ask for prints: too much")
@@ -92,7 +95,8 @@ func SendRequest(ctx context.Context, net Network, box ident.BoxID, c Request, o
 	return nil
 }
 
-// Serve answers the calls of other boxes. send fails when the caller has gone.
+// Serve registers handle to answer the requests of other boxes. The send function fails once the
+// requester has disconnected.
 func Serve(net Network, handle func(ctx context.Context, c Request, send func(ResponseItem) error)) {
 	net.Handle(serviceName, func(ctx context.Context, _ ident.BoxID, s transport.Stream) {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -108,7 +112,7 @@ func Serve(net Network, handle func(ctx context.Context, c Request, send func(Re
 			_, err := w.Write(appendJPEG(thumbstore.AppendEntry(nil, item.Key, item.Entry), item.JPEG))
 			return err
 		})
-		w.Flush() // who has gone needs no answer
+		w.Flush() // a requester that has disconnected needs no response
 	})
 }
 
@@ -142,7 +146,7 @@ func readRequest(r io.Reader) (c Request, err error) {
 	return c, err
 }
 
-// readItem returns io.EOF behind the last one.
+// readItem reads one response item. It returns io.EOF after the last item.
 func readItem(r io.Reader) (item ResponseItem, err error) {
 	var record [thumbstore.RecordSize]byte
 	if _, err := io.ReadFull(r, record[:]); err != nil {

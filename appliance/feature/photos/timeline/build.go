@@ -10,17 +10,19 @@ import (
 	"redhen/appliance/media/photometa"
 )
 
-// MetadataSource knows what the bytes of some versions tell; a *prints.Shelf does.
+// MetadataSource provides the metadata extracted from the content of file versions. It is
+// implemented by [thumbstore.Store].
 type MetadataSource interface {
 	Get(key thumbstore.Key) (thumbstore.Entry, bool)
 }
 
-// gridItem is one picture of the grid.
+// gridItem is one tile of the photo grid: a photo or video together with its companion files and
+// duplicates.
 type gridItem struct {
 	dir                 *folderNode
 	takenUnix           int64
-	fileIndex           int32 // in its folder, as are live and raw
-	liveIndex, rawIndex int32 // -1: none
+	fileIndex           int32 // index in the folder's files, like liveIndex and rawIndex
+	liveIndex, rawIndex int32 // -1 if there is none
 	durationMillis      uint32
 	width, height       uint16
 	copyCount           uint16
@@ -29,17 +31,17 @@ type gridItem struct {
 	starred             bool
 }
 
-// photoIndex is the order of all photos of a space.
+// photoIndex holds the sorted items for all photos of a space. Filtered timelines share it.
 type photoIndex struct {
 	tree            *Tree
 	items           []gridItem
-	firstFileIndex  map[*folderNode]int32 // the number of a folder's first file: all files are numbered
-	itemOfFile      []int32               // for each file, its moment
-	duplicateGroups [][]fileRef           // files with equal bytes
-	withoutMetadata []fileRef             // files without facts, the newest first
+	firstFileIndex  map[*folderNode]int32 // global index of each folder's first file
+	itemOfFile      []int32               // for each global file index, the item that shows the file
+	duplicateGroups [][]fileRef           // groups of files with identical content
+	withoutMetadata []fileRef             // files without metadata, newest first
 }
 
-// fileRef is a file.
+// fileRef refers to a file by its folder and its index in that folder.
 type fileRef struct {
 	dir       *folderNode
 	fileIndex int32
@@ -48,16 +50,16 @@ type fileRef struct {
 func (m *gridItem) primaryFile() fileRef { return fileRef{m.dir, m.fileIndex} }
 func (r fileRef) resolve() *mediaFile    { return &r.dir.files[r.fileIndex] }
 
-// timelineBuilder has a moment for each file, and then joins them.
+// timelineBuilder creates one item per file and then merges the items that belong together.
 type timelineBuilder struct {
 	photoIndex
 	fileItems      []gridItem
-	contentHashes  []uint64 // of each file; zero: not known
-	representative []int32  // for each file the one that stands for it, perhaps itself
+	contentHashes  []uint64 // contentHashes hash of each file; zero if unknown
+	representative []int32  // for each file, the file that represents it, possibly itself
 }
 
-// Build puts the photos of a tree in order. Times of files, and of films that do not know
-// their zone, are read on the clock of the zone.
+// Build sorts the photos of a tree into a timeline. File modification times, and the times of
+// videos that do not record their time zone, are converted to wall-clock time in zone.
 func Build(t *Tree, metadata MetadataSource, zone *time.Location) *Timeline {
 	b := &timelineBuilder{photoIndex: photoIndex{tree: t, firstFileIndex: map[*folderNode]int32{}}}
 	n := 0
@@ -75,10 +77,11 @@ func Build(t *Tree, metadata MetadataSource, zone *time.Location) *Timeline {
 	})
 	b.mergeDuplicates()
 	b.sortItems()
-	all := b.photoIndex // the rest of the builder is let go
+	all := b.photoIndex // copy, so that the rest of the builder can be garbage collected
 	return newTimeline(&all, nil)
 }
 
+// globalIndex returns the index of a file among all files of the tree.
 func (w *photoIndex) globalIndex(r fileRef) int32 { return w.firstFileIndex[r.dir] + r.fileIndex }
 
 func (b *timelineBuilder) addFolder(f *folderNode, metadata MetadataSource, zone *time.Location) {
@@ -97,7 +100,8 @@ func (b *timelineBuilder) addFolder(f *folderNode, metadata MetadataSource, zone
 	}
 }
 
-// captureDate goes by what was said, the bytes, the name, and the time of the file.
+// captureDate returns the date of a file and the source of that date. In order of preference, it
+// uses a date set explicitly, the embedded metadata, the file name, and the modification time.
 func captureDate(x mediaFile, e thumbstore.Entry, zone *time.Location) (int64, DateSource) {
 	switch {
 	case x.dateSource == DateFromModTime && e.TakenUnix == 0:
@@ -116,11 +120,11 @@ func captureDate(x mediaFile, e thumbstore.Entry, zone *time.Location) (int64, D
 
 const (
 	maxLiveVideoMillis   = 7000      // milliseconds
-	maxZoneOffsetSeconds = 26 * 3600 // seconds between any two zones
+	maxZoneOffsetSeconds = 26 * 3600 // seconds; the largest difference between any two time zones
 )
 
-// attachCompanions makes films and raw files a part of their photos. Cameras use their numbers
-// again: a long film, or one of another day, is a moment of its own.
+// attachCompanions attaches Live Photo videos and raw files to their photos. Cameras reuse file
+// numbers, so a long video, or a file from another day, remains a separate item.
 func (b *timelineBuilder) attachCompanions(f *folderNode) {
 	first := b.firstFileIndex[f]
 	for i, x := range f.files {
@@ -140,7 +144,8 @@ func (b *timelineBuilder) attachCompanions(f *folderNode) {
 	}
 }
 
-// mergeDuplicates lets one of the files with equal bytes stand for all.
+// mergeDuplicates finds the groups of files with identical content and lets one file represent each
+// group.
 func (b *timelineBuilder) mergeDuplicates() {
 	var known []int32
 	for i, content := range b.contentHashes {
@@ -175,7 +180,9 @@ func (b *timelineBuilder) mergeGroup(duplicates []int32) {
 	b.duplicateGroups = append(b.duplicateGroups, group)
 }
 
-// compareDuplicates puts first the copy that is a part of a photo, has the better date, has parts, is the older.
+// compareDuplicates orders duplicates by their suitability to represent the group. It prefers, in
+// this order, the file that is a companion of a photo, has the more reliable date, has more
+// companions, and is older.
 func (b *timelineBuilder) compareDuplicates(i, j int32) int {
 	x, y := &b.fileItems[i], &b.fileItems[j]
 	alone := func(n int32) int { return boolToInt(b.representative[n] == n) }
@@ -191,7 +198,8 @@ func boolToInt(is bool) int {
 	return 0
 }
 
-// sortItems keeps the moments that stand for themselves.
+// sortItems keeps the items that represent themselves, sorts them newest first, and maps every file
+// to its item.
 func (b *timelineBuilder) sortItems() {
 	var shown []int32
 	for i, of := range b.representative {
@@ -205,14 +213,15 @@ func (b *timelineBuilder) sortItems() {
 		b.items[at], b.itemOfFile[n] = b.fileItems[n], int32(at)
 	}
 	for i, n := range b.representative {
-		for b.representative[n] != n { // the film of a photo that is a copy
+		for b.representative[n] != n { // for example, the video of a photo that is itself a duplicate
 			n = b.representative[n]
 		}
 		b.itemOfFile[i] = b.itemOfFile[n]
 	}
 }
 
-// compareNewestFirst takes, within a second, the later name for the later photo.
+// compareNewestFirst orders items by capture time, newest first. Within the same second, the file
+// whose name sorts later counts as newer.
 func compareNewestFirst(x, y *gridItem) int {
 	if x.takenUnix != y.takenUnix {
 		return cmp.Compare(y.takenUnix, x.takenUnix)

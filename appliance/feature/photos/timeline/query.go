@@ -10,17 +10,18 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// Filter says which moments are wanted: those that fit all of it. Zero fits all.
+// Filter selects the items that match all of its fields. The zero Filter matches every item.
 type Filter struct {
 	OnlyFavourites, OnlyVideos bool
-	// Year and Month go alone, too: July of any year.
+	// Year and Month can be used independently, for example to select July of any year.
 	Year  int
 	Month time.Month
-	// SearchText must all be in the path of the photo or of a copy, in any order and whatever the accents.
+	// SearchText contains words that must all occur in the path of the photo or of a duplicate.
+	// Word order and accents are ignored.
 	SearchText string
 }
 
-// Where returns the moments that fit a filter, in their order.
+// Where returns a timeline of the items that match f, in the same order.
 func (o *Timeline) Where(f Filter) *Timeline {
 	if f == (Filter{}) {
 		return o
@@ -40,7 +41,8 @@ func (f Filter) matches(m *gridItem) bool {
 		cmp.Or(f.Year, year) == year && cmp.Or(f.Month, month) == month
 }
 
-// matchPaths says for each moment whether one of its files has the words; nil when there are none.
+// matchPaths reports for each item whether the path of one of its files contains all the words. It
+// returns nil if there are no words.
 func (w *photoIndex) matchPaths(words collation.Query) []bool {
 	if words.IsEmpty() {
 		return nil
@@ -56,12 +58,13 @@ func (w *photoIndex) matchPaths(words collation.Query) []bool {
 	return matched
 }
 
-// ThisWeekInPastYears returns up to n moments of the seven days around now in earlier years, the newest
-// first. The years take turns, and each gives its favourites first, then some of all its days.
-// A photo whose date is only that of its file is none of them.
+// ThisWeekInPastYears returns up to n items that were taken in earlier years within the seven days
+// around the date of now, newest first. The years share the n slots in round-robin order. Each year
+// contributes its favourites first and then a sample spread over its days. Photos that are dated
+// only by their modification time are excluded.
 func (o *Timeline) ThisWeekInPastYears(now time.Time, n int) []Photo {
 	var years [][]int
-	for year := now.Year() - 1; len(o.months) > 0 && year >= o.months[len(o.months)-1].Year-1; year-- { // a week may reach into the next year
+	for year := now.Year() - 1; len(o.months) > 0 && year >= o.months[len(o.months)-1].Year-1; year-- { // a week may extend into the next year
 		if week := o.itemsInWeek(now, year); len(week) > 0 {
 			years = append(years, week)
 		}
@@ -78,7 +81,8 @@ func (o *Timeline) ThisWeekInPastYears(now time.Time, n int) []Photo {
 	return list
 }
 
-// itemsInWeek returns the moments around the day of now in a year.
+// itemsInWeek returns the indexes of the items taken within three days of now's month and day in
+// the given year.
 func (o *Timeline) itemsInWeek(now time.Time, year int) (week []int) {
 	day := time.Date(year, now.Month(), now.Day(), 0, 0, 0, 0, time.UTC)
 	for i, end := o.IndexBefore(day.AddDate(0, 0, 4)), o.IndexBefore(day.AddDate(0, 0, -3)); i < end; i++ {
@@ -89,7 +93,8 @@ func (o *Timeline) itemsInWeek(now time.Time, year int) (week []int) {
 	return week
 }
 
-// allocateSlots deals n places out to the years.
+// allocateSlots distributes n slots among the years in round-robin order and returns the number
+// that each year gets.
 func allocateSlots(years [][]int, n int) []int {
 	slots := make([]int, len(years))
 	for more := true; more; {
@@ -103,7 +108,7 @@ func allocateSlots(years [][]int, n int) []int {
 	return slots
 }
 
-// sampleItems takes n of some moments.
+// sampleItems picks n evenly spaced items from the given indexes, favourites first.
 func (o *Timeline) sampleItems(from []int, n int) (chosen []int) {
 	for _, starred := range []bool{true, false} {
 		some := slices.DeleteFunc(slices.Clone(from), func(i int) bool { return o.itemAt(i).starred != starred })
@@ -115,17 +120,18 @@ func (o *Timeline) sampleItems(from []int, n int) (chosen []int) {
 	return chosen
 }
 
-// DuplicateGroup is files with equal bytes.
+// DuplicateGroup is a set of files with identical content.
 type DuplicateGroup struct {
-	// Paths has first the one that is shown.
+	// Paths lists the files. The file that the timeline shows comes first.
 	Paths []string
-	// Size is that of each, in bytes.
+	// Size is the size of each file in bytes.
 	Size int64
 }
 
-// Duplicates returns the groups of which the order shows a file, those that count most first,
-// and the bytes of all but the first of each. They count for the size of the space; a disk
-// has equal bytes once.
+// Duplicates returns the duplicate groups of which the timeline shows a file, with the group that
+// wastes the most bytes first. It also returns the total size of all files other than the first of
+// each group. Those bytes count toward the size of the space, although a disk stores identical
+// content only once.
 func (o *Timeline) Duplicates() (groups []DuplicateGroup, bytes int64) {
 	wastedBytes := func(g DuplicateGroup) int64 { return g.Size * int64(len(g.Paths)-1) }
 	for _, duplicates := range o.index.duplicateGroups {
@@ -143,11 +149,12 @@ func (o *Timeline) Duplicates() (groups []DuplicateGroup, bytes int64) {
 	return groups, bytes
 }
 
-// ItemPaths returns the paths of all files that the moment of a path shows: the photo, its film,
-// its raw file, and the copies of them. Who removes a moment removes these.
+// ItemPaths returns the paths of all files in the item that shows path: the photo, its video, its
+// raw file, and their duplicates. Deleting an item means deleting these files.
 func (o *Timeline) ItemPaths(path string) []string { return o.collectPaths(path, false) }
 
-// FavouritePaths returns those of them that have a heart.
+// FavouritePaths is like [Timeline.ItemPaths] but returns only the files that are marked as
+// favourites.
 func (o *Timeline) FavouritePaths(path string) []string { return o.collectPaths(path, true) }
 
 func (o *Timeline) collectPaths(path string, onlyStarred bool) (paths []string) {

@@ -1,5 +1,7 @@
-// Package timeline puts the photos and films of a space into the order in which they were taken,
-// one picture for each moment. It goes by names, and by the facts that it is given: it reads no file.
+// Package timeline sorts the photos and videos of a space (a tree of files) by capture time. A
+// photo, its Live Photo video, its raw file and their duplicates form a single item.
+//
+// The package uses only file names and the metadata that it is given. It never reads file content.
 package timeline
 
 import (
@@ -14,55 +16,62 @@ import (
 	"redhen/appliance/media/photometa"
 )
 
-// DateSource is where the date of a photo comes from, the best first.
+// DateSource is the origin of a photo's date. Lower values are more reliable.
 type DateSource uint8
 
-// The sources.
+// The date sources.
 const (
-	DateSetExplicitly DateSource = iota // by a person or an import
-	DateFromMetadata                    // it is in the bytes
-	DateFromFileName                    // it is in the name
-	DateFromModTime                     // nothing tells: it is the time of the file
+	DateSetExplicitly DateSource = iota // set by a user or an import
+	DateFromMetadata                    // embedded in the file content
+	DateFromFileName                    // parsed from the file name
+	DateFromModTime                     // fallback: the file's modification time
 )
 
-// Photo is one moment: a photo or a film, with all that belongs to it.
+// Photo is one item of a timeline: a photo or video with its companion files and duplicates.
 type Photo struct {
-	// Path is clean, and begins with a slash.
+	// Path is a clean path that begins with a slash.
 	Path string
-	// VersionTag names the version, in 16 hex digits: an address with it can be cached for ever.
+	// VersionTag identifies the file version in 16 hex digits. A URL that contains it can be cached
+	// forever.
 	VersionTag string
-	// Taken is the clock on the wall there, as UTC fields; Source says who tells so.
+	// Taken is the local wall-clock time at the place of capture, stored as if it were UTC. Source
+	// is the origin of that time.
 	Taken  time.Time
 	Source DateSource
-	// Width and Height are those of the upright picture; zero while they are not known.
+	// Width and Height are the dimensions of the upright image. They are zero while unknown.
 	Width, Height int
-	// Size is that of the file, in bytes.
+	// Size is the file size in bytes.
 	Size int64
-	// IsVideo tells a film, which plays for Length; zero while that is not known.
+	// IsVideo reports whether the item is a video. Duration is its playing time, or zero while that
+	// is unknown.
 	IsVideo  bool
 	Duration time.Duration
-	// Favourite is true when it, or a copy, has a heart.
+	// Favourite reports whether the file or one of its duplicates is marked as a favourite.
 	Favourite bool
-	// LiveVideoPath is the path of its film, and Raw that of its raw file; empty for none.
+	// LiveVideoPath is the path of the Live Photo video, and RawPath is the path of the raw file.
+	// Each is empty if there is no such file.
 	LiveVideoPath, RawPath string
-	// Copies counts the files with these bytes: 1, or more.
+	// Copies is the number of files with this content. It is at least 1.
 	Copies int
-	// HasThumbnail says that its print is made; None that no box can make one, but a browser may.
+	// HasThumbnail reports whether the thumbnail has been generated. ThumbnailUnavailable reports
+	// that no box can generate one, although a browser may be able to.
 	HasThumbnail, ThumbnailUnavailable bool
 }
 
-// MonthRange counts the photos of one month.
+// MonthRange describes the range of a timeline that falls in one calendar month.
 type MonthRange struct {
 	Year  int
 	Month time.Month
-	// FirstIndex is where they begin in the order.
+	// FirstIndex is the timeline index of the month's first item, and Count is the number of items
+	// in the month.
 	FirstIndex, Count int
 }
 
-// Timeline is moments, the newest first. It does not change, and is safe for concurrent use.
+// Timeline is a list of photos and videos, newest first. It is immutable and safe for concurrent
+// use.
 type Timeline struct {
 	index    *photoIndex
-	selected []int32 // of all, rising; nil: every one
+	selected []int32 // ascending indexes into index.items; nil selects all
 	months   []MonthRange
 }
 
@@ -77,7 +86,7 @@ func newTimeline(index *photoIndex, selected []int32) *Timeline {
 	return o
 }
 
-// Len returns the number of moments.
+// Len returns the number of items.
 func (o *Timeline) Len() int {
 	if o.selected != nil {
 		return len(o.selected)
@@ -85,7 +94,7 @@ func (o *Timeline) Len() int {
 	return len(o.index.items)
 }
 
-// unfilteredIndex returns the place of a moment in the order of all.
+// unfilteredIndex converts an index in this timeline to an index in the unfiltered timeline.
 func (o *Timeline) unfilteredIndex(i int) int32 {
 	if o.selected != nil {
 		return o.selected[i]
@@ -95,7 +104,7 @@ func (o *Timeline) unfilteredIndex(i int) int32 {
 
 func (o *Timeline) itemAt(i int) *gridItem { return &o.index.items[o.unfilteredIndex(i)] }
 
-// At returns a moment; 0 <= i < Len.
+// At returns the item at index i, which must satisfy 0 <= i < Len().
 func (o *Timeline) At(i int) Photo {
 	m := o.itemAt(i)
 	f := m.primaryFile().resolve()
@@ -113,8 +122,8 @@ func (o *Timeline) At(i int) Photo {
 	}
 }
 
-// IndexOf returns the moment that shows a file: for a copy, the film of a live photo or a raw
-// file, that of the photo which stands for it.
+// IndexOf returns the index of the item that shows the file at path. For a duplicate, a Live Photo
+// video or a raw file, that is the item of the photo that represents the file.
 func (o *Timeline) IndexOf(path string) (int, bool) {
 	r, ok := o.index.findFile(path)
 	if !ok {
@@ -146,16 +155,18 @@ func (w *photoIndex) findFile(path string) (fileRef, bool) {
 	return fileRef{in, int32(i)}, ok
 }
 
-// IndexBefore returns where the moments begin that were taken before the clock that t shows; Len when none was.
+// IndexBefore returns the index of the first item taken before the wall-clock time of t. It returns
+// Len() if there is no such item.
 func (o *Timeline) IndexBefore(t time.Time) int {
 	seconds := photometa.WallClockAsUTC(t).Unix()
 	return sort.Search(o.Len(), func(i int) bool { return o.itemAt(i).takenUnix < seconds })
 }
 
-// Months returns those that have photos, the newest first.
+// Months returns the months that have photos, newest first.
 func (o *Timeline) Months() []MonthRange { return slices.Clone(o.months) }
 
-// FilesWithoutMetadata goes through the files whose facts were not known, the newest first.
+// FilesWithoutMetadata iterates over the files whose metadata was unknown when the timeline was
+// built, newest first.
 func (o *Timeline) FilesWithoutMetadata() iter.Seq[File] {
 	return func(yield func(File) bool) {
 		for _, r := range o.index.withoutMetadata {
@@ -166,10 +177,12 @@ func (o *Timeline) FilesWithoutMetadata() iter.Seq[File] {
 	}
 }
 
-// CountWithoutMetadata counts them. They stand by their names, and copies among them are not found yet.
+// CountWithoutMetadata returns the number of files whose metadata is unknown. Those files are
+// placed according to their names, and duplicates among them have not been detected yet.
 func (o *Timeline) CountWithoutMetadata() int { return len(o.index.withoutMetadata) }
 
-// FilesWithoutThumbnail goes through the moments that had no print, the newest first, with the sizes of their files.
+// FilesWithoutThumbnail iterates over the items that had no thumbnail when the timeline was built,
+// newest first. It yields each item's file and the size of that file.
 func (o *Timeline) FilesWithoutThumbnail() iter.Seq2[File, int64] {
 	return func(yield func(File, int64) bool) {
 		for i := range o.Len() {

@@ -16,7 +16,8 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// testEnv is a space that notes which folders are listed, and the facts of its files.
+// testEnv is a space that records which folders are listed, together with the metadata of its
+// files.
 type testEnv struct {
 	*spacetest.Store
 	t          *testing.T
@@ -48,7 +49,8 @@ func parseTime(text string) time.Time {
 	return must(time.Parse(time.DateTime, text+" 12:00:00"[len(text)-10:]))
 }
 
-// putFile puts a file of ten bytes, of the last hour of 2000, with the facts that are given.
+// putFile writes a ten-byte file that was modified in the last hour of 2000, and stores the given
+// metadata for it.
 func (w *testEnv) putFile(path string, metadata ...thumbstore.Entry) {
 	dir, _ := space.Split(path)
 	must(w.fs.EnsureFolder(w.t.Context(), dir))
@@ -62,7 +64,7 @@ func (w *testEnv) markFavourite(path string) {
 	must(w.fs.SetProps(w.t.Context(), path, map[string][]byte{timeline.FavouriteProp: []byte("\n1")}, space.WriteOptions{}))
 }
 
-// buildTimeline is that of a house two hours east of Greenwich.
+// buildTimeline builds the timeline for a house in the time zone UTC+2.
 func (w *testEnv) buildTimeline() *timeline.Timeline {
 	w.listedDirs = nil
 	w.tree = must(timeline.ReadTree(w.t.Context(), w.fs, w.tree))

@@ -16,38 +16,41 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// FavouriteProp is the star of the programs of Nextcloud and ownCloud, as package dav
-// stores it: a language, a new line, the value.
+// FavouriteProp is the WebDAV property with which Nextcloud and ownCloud clients mark a favourite.
+// Package dav stores it as a language, a newline, and the value.
 const FavouriteProp = "{http://owncloud.org/ns}favorite"
 
-// Tree is what the names of a space say about its photos. It does not change.
+// Tree is an immutable snapshot of the photo and video files in a space, built from directory
+// listings alone.
 type Tree struct {
 	root    *folderNode
-	changed <-chan struct{} // closed when the space may no longer be so
+	changed <-chan struct{} // closed when the space may have changed since the snapshot
 }
 
-// folderNode is shared by all trees in which nothing below it has changed.
+// folderNode is a directory in a Tree. Successive trees share a node as long as nothing below it
+// has changed.
 type folderNode struct {
 	path       string
 	digest     catalog.Digest
-	files      []mediaFile   // photos and films, by name
-	subfolders []*folderNode // by path
+	files      []mediaFile   // photos and videos, sorted by name
+	subfolders []*folderNode // sorted by path
 }
 
-// mediaFile is kept small: there is one for each photo.
+// mediaFile is a photo or video in a Tree. It is kept small because there is one for every photo.
 type mediaFile struct {
 	name        string
 	key         thumbstore.Key
 	size        int64
 	dateUnix    int64 // in seconds since 1970
-	companionOf int32 // the photo in the folder of which it may be the film or the raw file; -1: none
+	companionOf int32 // index of the photo whose video or raw file this may be; -1 if none
 	kind        photometa.MediaKind
-	dateSource  DateSource // Said, Named or Changed
+	dateSource  DateSource // DateSetExplicitly, DateFromFileName or DateFromModTime
 	starred     bool
 }
 
-// ReadTree returns the tree of a space. Of an earlier one, which may be nil, it keeps the folders
-// whose digests are the same; it returns that one when nothing has changed.
+// ReadTree returns the current tree of a space. It reuses the folders of earlier, which may be nil,
+// whose digests (hashes that change with anything below the folder) are unchanged. If nothing has
+// changed, it returns earlier itself.
 func ReadTree(ctx context.Context, fs *space.FS, earlier *Tree) (*Tree, error) {
 	changed := fs.Changed()
 	info, err := fs.Stat(ctx, "/")
@@ -67,7 +70,8 @@ func ReadTree(ctx context.Context, fs *space.FS, earlier *Tree) (*Tree, error) {
 	return &Tree{top, changed}, nil
 }
 
-// HasDigests reports whether the space has digests. Without, only what this box sees changes a tree.
+// HasDigests reports whether the space provides directory digests. Without digests, a tree is
+// refreshed only by changes that this box observes.
 func (t *Tree) HasDigests() bool { return t.root.hasDigest() }
 
 func (f *folderNode) hasDigest() bool { return f.digest != catalog.Digest{} }
@@ -79,7 +83,7 @@ func readFolder(ctx context.Context, fs *space.FS, dir space.Info, old *folderNo
 	f := &folderNode{path: dir.Path, digest: dir.Digest}
 	subdirs, err := f.loadFiles(ctx, fs)
 	if errors.Is(err, space.ErrNotFound) || errors.Is(err, space.ErrNotDirectory) {
-		return &folderNode{path: dir.Path}, nil // it went just now
+		return &folderNode{path: dir.Path}, nil // the folder was deleted just now
 	} else if err != nil {
 		return nil, err
 	}
@@ -94,7 +98,7 @@ func readFolder(ctx context.Context, fs *space.FS, dir space.Info, old *folderNo
 	return f, nil
 }
 
-// loadFiles reads the files of a folder, and returns the folders in it that may have photos.
+// loadFiles fills in the files of f and returns the subfolders that may contain photos.
 func (f *folderNode) loadFiles(ctx context.Context, fs *space.FS) (subdirs []space.Info, _ error) {
 	all, err := fs.List(ctx, f.path)
 	for _, info := range all {
@@ -104,13 +108,14 @@ func (f *folderNode) loadFiles(ctx context.Context, fs *space.FS) (subdirs []spa
 			f.files = append(f.files, newMediaFile(info, k))
 		}
 	}
-	f.files = slices.Clone(f.files) // without room to grow
+	f.files = slices.Clone(f.files) // drop the spare capacity
 	slices.SortFunc(f.files, func(a, b mediaFile) int { return strings.Compare(a.name, b.name) })
 	f.linkCompanions()
 	return subdirs, err
 }
 
-// isIgnoredFolder reports whether a folder has no photos of people: it is hidden, or a program's own.
+// isIgnoredFolder reports whether a folder cannot contain a user's photos because it is hidden or
+// belongs to an application.
 func isIgnoredFolder(dir space.Info) bool {
 	name := strings.ToLower(dir.Name)
 	return strings.HasPrefix(name, ".") || filetype.IsSystemFile(name) || dir.Path == "/Calendars" || dir.Path == "/Contacts" ||
@@ -136,11 +141,11 @@ func newMediaFile(info space.Info, k photometa.MediaKind) mediaFile {
 	return f
 }
 
-// maxLiveVideoBytes is the size of the largest film that belongs to a photo.
+// maxLiveVideoBytes is the size in bytes of the largest video that can be part of a Live Photo.
 const maxLiveVideoBytes = 32 << 20
 
-// linkCompanions finds the films and raw files that are named as a photo is: IMG_1.MOV and
-// IMG_1_HEIC.MOV as IMG_1.HEIC, IMG_1.DNG as IMG_1.JPG.
+// linkCompanions links videos and raw files to the photo with the same base name. For example,
+// IMG_1.MOV and IMG_1_HEIC.MOV belong to IMG_1.HEIC, and IMG_1.DNG belongs to IMG_1.JPG.
 func (f *folderNode) linkCompanions() {
 	if !slices.ContainsFunc(f.files, func(x mediaFile) bool { return x.kind != photometa.StillPhoto }) {
 		return
@@ -159,13 +164,15 @@ func (f *folderNode) linkCompanions() {
 	}
 }
 
-// fileStem is a name without its ending, and without what a Pixel puts before that: ".RAW-01.COVER".
+// fileStem returns a name in lower case, without its extension and without the suffix that Pixel
+// phones put before the extension, such as ".RAW-01.COVER".
 func fileStem(name string) string {
 	name, _, _ = strings.Cut(strings.ToLower(strings.TrimSuffix(name, path.Ext(name))), ".raw-0")
 	return name
 }
 
-// subfolder returns a folder in f, which may be nil, or nil.
+// subfolder returns the direct subfolder of f that has the given path, or nil if there is none. f
+// may be nil.
 func (f *folderNode) subfolder(path string) *folderNode {
 	if f == nil {
 		return nil
@@ -176,19 +183,19 @@ func (f *folderNode) subfolder(path string) *folderNode {
 	return nil
 }
 
-// walk goes through a folder and those below it.
+// walk calls yield for f and every folder below it, until yield returns false.
 func (f *folderNode) walk(yield func(*folderNode) bool) bool {
 	return yield(f) && !slices.ContainsFunc(f.subfolders, func(sub *folderNode) bool { return !sub.walk(yield) })
 }
 
-// photoFolders goes through those that have photos.
+// photoFolders iterates over the folders that contain photos or videos.
 func (t *Tree) photoFolders() iter.Seq[*folderNode] {
 	return func(yield func(*folderNode) bool) {
 		t.root.walk(func(f *folderNode) bool { return len(f.files) == 0 || yield(f) })
 	}
 }
 
-// File is a photo or film, whether it is shown or not.
+// File identifies a photo or video file, whether or not the timeline shows it as an item.
 type File struct {
 	Path string
 	Key  thumbstore.Key
@@ -198,7 +205,7 @@ func (f *folderNode) fileAt(i int32) File {
 	return File{space.Join(f.path, f.files[i].name), f.files[i].key}
 }
 
-// Keys returns those of all files, sorted.
+// Keys returns the keys of all files in sorted order.
 func (t *Tree) Keys() (keys []thumbstore.Key) {
 	for f := range t.photoFolders() {
 		for _, x := range f.files {
@@ -209,6 +216,8 @@ func (t *Tree) Keys() (keys []thumbstore.Key) {
 	return keys
 }
 
+// toWallClock converts a Unix time to the wall-clock time in zone, expressed in seconds as if it
+// were UTC.
 func toWallClock(seconds int64, zone *time.Location) int64 {
 	return photometa.WallClockAsUTC(time.Unix(seconds, 0).In(zone)).Unix()
 }

@@ -24,7 +24,8 @@ import (
 
 var largeSiteFileCount = flag.Int("files", 50, "how many files the site has of which a draft is begun")
 
-// Three houses, 50 ms from each other and back.
+// TestPublisher_ThreeHouses publishes a site in a circle of three houses with a round-trip time of
+// 50 ms.
 func TestPublisher_ThreeHouses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 25 * time.Millisecond}, EnableWebUI: true})

@@ -1,7 +1,9 @@
-// Package draft changes what a site shows in one step: it lays a draft, publishes it, and takes that back.
+// Package draft changes the content of a site atomically. It stages drafts, publishes them, and
+// undoes a publish.
 //
-// A folder is laid where nobody sees it, and gets the name site.DraftDir or site.PublicDir by one move when
-// it is whole. All refusals have words in space.ExplainErrorIn.
+// Files are first written to a hidden staging folder. When that folder is complete, a single move
+// renames it to [site.DraftDir] or [site.PublicDir]. [space.ExplainErrorIn] has a user-facing
+// message for every error with which this package rejects a request.
 package draft
 
 import (
@@ -15,59 +17,68 @@ import (
 	"redhen/provision/ident"
 )
 
-// Publisher is the coming and going of one site's pages, for one maker.
+// Publisher stages, publishes and reverts the pages of one site on behalf of one editor.
 type Publisher struct{ fs *space.FS }
 
-// NewPublisher returns that of a maker's view.
+// NewPublisher returns a Publisher that works on an editor's view of a site.
 func NewPublisher(fs *space.FS) Publisher { return Publisher{fs} }
 
-// State is how a site stands.
+// State describes the published content and the draft of a site.
 type State struct {
-	// FileCount and Bytes are what visitors get. Front says that a front page is among them.
+	// FileCount and Bytes describe the published files. HasIndexPage reports whether they include
+	// an index page.
 	FileCount    int
 	Bytes        int64
 	HasIndexPage bool
-	// PublishedAt is when the last publishing or Undo was, and By who did it; zero when there was none.
+	// PublishedAt is the time of the last publish or undo, and PublishedBy is the user who
+	// performed it. Both are zero if there was none.
 	PublishedAt time.Time
 	PublishedBy ident.AccountID
-	// LastChangeWasUndo says that it was an Undo: the next Undo puts back what that took away.
+	// LastChangeWasUndo reports that the last change was an undo. Another undo then restores what
+	// the first one removed.
 	LastChangeWasUndo bool
-	// CanUndo says that the site as it was before is kept. WasEmpty says that it had no files.
+	// CanUndo reports that the previous version of the site still exists. PreviousWasEmpty reports
+	// that the previous version had no files.
 	CanUndo, PreviousWasEmpty bool
-	// VersionToken names what is published, for Undo.
+	// VersionToken identifies the published version. It is passed to [Publisher.Undo].
 	VersionToken string
-	// HasDraft says that there is a draft, Differs that it is not the same as what is published.
+	// HasDraft reports that a draft exists. DraftDiffers reports that the draft differs from the
+	// published files.
 	HasDraft, DraftDiffers bool
-	// Origin is the folder that the site was made of, nil when it was not.
+	// Origin is the folder from which the site was created, or nil if it was not created from a
+	// folder.
 	Origin *Origin
-	// ConflictCopies are whole sites or drafts that came in the same moment as another, or from a house that
-	// was cut off. Resume makes one the draft.
+	// ConflictCopies are complete sites or drafts that were written concurrently with another one,
+	// or at a partitioned house. [Publisher.RestoreAsDraft] turns one of them into the draft.
 	ConflictCopies []space.Info
 }
 
-// Result tells what a change did.
+// Result describes the effect of a change to a site.
 type Result struct {
-	// Unchanged says that visitors get this already, and nothing was changed.
+	// Unchanged reports that the same content was already published, so nothing was changed.
 	Unchanged bool
-	// Copies is the number of houses that have it.
+	// Copies is the number of houses that store the change durably.
 	Copies int
-	// FileCount and Bytes are what the site or the draft has now. Front says that a front page is among them.
+	// FileCount and Bytes describe the site or the draft after the change. HasIndexPage reports
+	// whether the files include an index page.
 	FileCount    int
 	Bytes        int64
 	HasIndexPage bool
-	// BecameDraft says that what was taken back is the draft.
+	// BecameDraft reports that the version that was undone has become the draft.
 	BecameDraft bool
-	// RestoredRecords is how many came back from an export.
+	// RestoredRecords is the number of visitor records that were restored from an export.
 	RestoredRecords int
-	// SkippedHidden are hidden files and folders, such as ".git", and Unveiled the photos and films that were left
-	// out because the place where they were taken could not be taken out of them.
+	// SkippedHidden lists the hidden files and folders that were skipped, such as ".git".
+	// SkippedUnredactable lists the photos and videos that were skipped because their location
+	// metadata could not be removed.
 	SkippedHidden, SkippedUnredactable []string
-	// Merged are files that were changed in site.PublicDir after the draft was begun, and stay so. Replaced are
-	// those that the draft had changed too: it has won, and Undo brings the others back.
+	// Merged lists the files that were changed in [site.PublicDir] after the draft was created and
+	// whose changes were kept. Overwritten lists such files that the draft had changed too. For
+	// those the draft wins, and [Publisher.Undo] restores the other versions.
 	Merged, Overwritten []string
 }
 
-// State returns how the site stands.
+// State returns the current state of the site.
 func (d Publisher) State(ctx context.Context) (State, error) {
 	ctx = site.WithWorkAccess(ctx)
 	public, err := d.readTree(ctx, site.PublicDir)
@@ -96,7 +107,7 @@ func (d Publisher) State(ctx context.Context) (State, error) {
 	return s, err
 }
 
-// BeginDraft makes a draft of what is published, unless there is a draft.
+// BeginDraft creates a draft as a copy of the published files, unless a draft already exists.
 func (d Publisher) BeginDraft(ctx context.Context) error {
 	ctx = site.WithWorkAccess(ctx)
 	if _, err := d.fs.Stat(ctx, site.DraftDir); !errors.Is(err, space.ErrNotFound) {
@@ -111,11 +122,12 @@ func (d Publisher) BeginDraft(ctx context.Context) error {
 			return err
 		}
 		_, err := d.fs.Move(ctx, staged.path, site.DraftDir, space.MoveOptions{})
-		return ignoreError(err, space.ErrExists) // another maker began in the same moment: that draft is everybody's
+		return ignoreError(err, space.ErrExists) // another editor created a draft concurrently; all editors share it
 	})
 }
 
-// DiscardDraft removes the draft, if there is one. It is among the removed for 30 days, and comes back as one of State.ConflictCopies.
+// DiscardDraft deletes the draft, if there is one. The draft stays in the trash for 30 days. If it
+// is restored from there, it appears in State.ConflictCopies.
 func (d Publisher) DiscardDraft(ctx context.Context) error {
 	err := d.renameAndRemove(ctx, site.DraftDir, site.DraftDir+" (discarded)")
 	if errors.Is(err, space.ErrPrecondition) {
@@ -124,7 +136,8 @@ func (d Publisher) DiscardDraft(ctx context.Context) error {
 	return ignoreError(err, space.ErrNotFound)
 }
 
-// RestoreAsDraft makes the draft of what has a name in State.ConflictCopies. A draft that is there is removed.
+// RestoreAsDraft makes the named folder from State.ConflictCopies the draft. An existing draft is
+// deleted.
 func (d Publisher) RestoreAsDraft(ctx context.Context, name string) error {
 	if !isConflictCopyName(name) || space.CheckName(name) != nil {
 		return space.ErrNotFound
@@ -147,7 +160,8 @@ func isConflictCopyName(name string) bool {
 	return strings.HasPrefix("/"+name, site.PublicDir+" (") || strings.HasPrefix("/"+name, site.DraftDir+" (")
 }
 
-// ignoreError returns nil for an error that says that there is nothing to do.
+// ignoreError returns nil if err matches harmless, an error that means that there is nothing to do.
+// Otherwise it returns err.
 func ignoreError(err, harmless error) error {
 	if errors.Is(err, harmless) {
 		return nil
@@ -155,6 +169,8 @@ func ignoreError(err, harmless error) error {
 	return err
 }
 
+// newCodedError returns an error that matches kind and has the user-facing message identified by
+// code.
 func newCodedError(kind error, code string, args ...any) error {
 	return &space.CodedError{Cause: kind, Code: code, MessageArgs: args}
 }

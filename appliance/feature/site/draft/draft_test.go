@@ -24,7 +24,7 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// siteFiles are the texts of files by their names.
+// siteFiles maps file names to their contents.
 type siteFiles map[string]string
 
 func (p siteFiles) source() draft.Source {
@@ -35,6 +35,7 @@ func (p siteFiles) source() draft.Source {
 	return draft.FromFS(all)
 }
 
+// siteWithText returns a site of three files that all contain text.
 func siteWithText(text string) siteFiles {
 	return siteFiles{"index.md": text, "news/a.md": text, "news/old/b.md": text}
 }
@@ -47,7 +48,7 @@ func (p siteFiles) with(name, text string) siteFiles {
 	return p
 }
 
-// testEditor is somebody at a site.
+// testEditor is a user who edits a site in a test.
 type testEditor struct {
 	draft.Publisher
 	t   testing.TB
@@ -83,7 +84,7 @@ func (m testEditor) mustState() draft.State {
 	return s
 }
 
-// putFile writes a file and the folders above it; an empty text removes it.
+// putFile writes a file and creates its parent folders. An empty text deletes the file instead.
 func (m testEditor) putFile(p, text string) {
 	m.t.Helper()
 	dir, _ := space.Split(p)
@@ -113,7 +114,7 @@ func (m testEditor) readFolder(dir string) siteFiles {
 	return all
 }
 
-// assertFolder wants a folder to be one of some.
+// assertFolder checks that the contents of a folder equal one of wants.
 func (m testEditor) assertFolder(dir string, wants ...siteFiles) {
 	m.t.Helper()
 	if got := m.readFolder(dir); !slices.ContainsFunc(wants, func(p siteFiles) bool { return maps.Equal(p, got) }) {
@@ -121,7 +122,7 @@ func (m testEditor) assertFolder(dir string, wants ...siteFiles) {
 	}
 }
 
-// assertNoLeftovers wants people to see only some folders at the top, and nothing among the removed.
+// assertNoLeftovers checks that users see exactly the given top-level entries and an empty trash.
 func (m testEditor) assertNoLeftovers(top ...string) {
 	m.t.Helper()
 	list, err := m.fs.List(m.ctx, "/")
@@ -197,7 +198,8 @@ func TestPublish_MergesChangesToPublishedFiles(t *testing.T) {
 	m.assertFolder(site.PublicDir, siteWithText("laid").with("late", "1"))
 }
 
-// writeHookStore calls a function before each write, with its number. An error is the write's.
+// writeHookStore calls beforeWrite with a sequence number before each write. If that call returns
+// an error, the write fails with it.
 type writeHookStore struct {
 	space.Store
 	writeCount  atomic.Int32
@@ -211,8 +213,10 @@ func (h *writeHookStore) Write(ctx context.Context, by ident.AccountID, op catal
 	return h.Store.Write(ctx, by, op, minCopies)
 }
 
-// interfereAtEveryWrite has each step taken at a site that showed "old", shows "now" and has the draft "draft", with something in the
-// way of its first write, then of its second, and so on. Want is what the step publishes.
+// interfereAtEveryWrite runs each operation repeatedly on a site that showed "old", now shows
+// "now", and has the draft "draft". The function interfere disturbs the first write in the first
+// run, the second write in the second run, and so on. The function check then receives, as want,
+// the pages that the operation publishes.
 func interfereAtEveryWrite(t *testing.T, interfere func(other testEditor, operation func(testEditor) error, n, at int) error, check func(other testEditor, operation func(testEditor) error, err error, want siteFiles)) {
 	errOf := func(_ draft.Result, err error) error { return err }
 	for name, one := range map[string]struct {

@@ -18,9 +18,11 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// Origin is the folder that a site was made of. It has no name: other makers may read it.
+// Origin identifies the folder from which a site was created. It omits the folder's name because
+// other editors can read it.
 type Origin struct {
-	// By is who made the site of it, and the one who can do so again.
+	// By is the user who created the site from the folder. Only that user can publish from the
+	// folder again.
 	By    ident.AccountID `json:"by"`
 	Space ident.ShardID   `json:"space,string"`
 	Node  string          `json:"node"`
@@ -34,7 +36,8 @@ func readOrigin(top space.Info) *Origin {
 	return &o
 }
 
-// Locate returns the folder in a view of its Space, wherever it is by now.
+// Locate returns the origin folder at its current location. from must be a view of the space
+// o.Space.
 func (o Origin) Locate(ctx context.Context, from *space.FS) (space.Info, error) {
 	node, ok := parseNodeID(o.Node)
 	if !ok {
@@ -47,11 +50,13 @@ func (o Origin) Locate(ctx context.Context, from *space.FS) (space.Info, error) 
 	return info, err
 }
 
-// maxConcurrentFetches is how many files are read at once that may have to come from other houses.
+// maxConcurrentFetches is the number of files that are read concurrently. The files may have to be
+// fetched from other houses.
 const maxConcurrentFetches = 4
 
-// FromFolder is a copy of a folder of another space as it is now, or of a ZIP or .xdc file there. Hidden files stay
-// behind, and so do the places of photos and films. The site remembers a folder as its Origin.
+// FromFolder returns a Source that copies the current contents of a folder in another space, or of
+// a ZIP or .xdc file there. Hidden files are skipped, and location metadata is removed from photos
+// and videos. The site records a folder as its Origin.
 func FromFolder(from *space.FS, dir string) Source {
 	return Source{func(ctx context.Context, to *space.FS) (*sourceContents, error) {
 		top, err := from.Stat(ctx, dir)
@@ -84,7 +89,7 @@ func unpackZipInSpace(ctx context.Context, from *space.FS, info space.Info, to *
 	return unpackZip(to, entries)
 }
 
-// folderCopier lays the files of one folder.
+// folderCopier copies the files of one folder into a site.
 type folderCopier struct {
 	sourceContents
 	from, to   *space.FS
@@ -105,14 +110,15 @@ func (c *folderCopier) listFiles(ctx context.Context, top string) (all []planned
 	return all, err
 }
 
-// copyFile copies bytes and time, and no properties: they may tell of people and places.
+// copyFile copies the content and the modification time of a file. It does not copy properties,
+// because they may reveal people and locations.
 func (c *folderCopier) copyFile(ctx context.Context, info space.Info, name, p string) error {
 	staged, err := c.stageContent(ctx, info)
 	if errors.Is(err, errCannotRedact) {
 		c.unredactable.add(name)
 		return nil
 	} else if err != nil {
-		return ignoreError(err, space.ErrNotFound) // removed meanwhile
+		return ignoreError(err, space.ErrNotFound) // the file was deleted in the meantime
 	}
 	return putStaged(ctx, c.to, p, staged, info.ModTime)
 }
@@ -136,7 +142,8 @@ func (c *folderCopier) stageContent(ctx context.Context, info space.Info) (manif
 	return c.to.Stage(ctx, space.WithSizeHint(all, all.Size()))
 }
 
-// mayContainLocation reports whether files of such a name may say where they were taken. Drawings and icons do not.
+// mayContainLocation reports whether files with such a name may contain location metadata. Drawings
+// and icons do not.
 func mayContainLocation(name string) bool {
 	ext := strings.ToLower(path.Ext(name))
 	k, _ := filetype.FromName("file" + ext)
@@ -146,7 +153,7 @@ func mayContainLocation(name string) bool {
 
 var errCannotRedact = errors.New("its place cannot be taken out")
 
-// stageRedacted stores a photo or film without the place where it was taken.
+// stageRedacted stages a photo or video without its location metadata.
 func stageRedacted(ctx context.Context, to *space.FS, r *io.SectionReader) (manifest.Content, error) {
 	v, err := redact.Analyze(r, r.Size())
 	if errors.Is(err, redact.ErrUnsupportedFormat) {
@@ -158,7 +165,7 @@ func stageRedacted(ctx context.Context, to *space.FS, r *io.SectionReader) (mani
 	return to.Stage(ctx, space.WithSizeHint(v.NewReader(r), r.Size()))
 }
 
-// nameCollector are gathered from many goroutines.
+// nameCollector collects names from several goroutines.
 type nameCollector struct {
 	mu    sync.Mutex
 	names []string

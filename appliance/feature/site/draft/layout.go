@@ -14,22 +14,23 @@ import (
 )
 
 const (
-	// maxRestoredRecords is how many records and files of visitors come back from an export.
+	// maxRestoredRecords is the maximum number of visitor records and files that are restored from
+	// an export.
 	maxRestoredRecords = 60_000
-	// maxReportedSkipped is how many names are told.
+	// maxReportedSkipped is the maximum number of skipped names that are reported to the user.
 	maxReportedSkipped = 20
 )
 
-// What an export has beside the folders of the space.
+// Entries that an export contains in addition to the folders of the space.
 const (
-	// ExportPagesDir has the site as it opens without a box.
+	// ExportPagesDir holds a static copy of the site that can be opened without a box.
 	ExportPagesDir = "pages"
-	// ExportStartPage leads there.
+	// ExportStartPage is the page that leads to ExportPagesDir.
 	ExportStartPage = "start.html"
 )
 
-// hiddenPrefix returns the file or folder on a path that is not for visitors, empty when there is none.
-// Only those are told that somebody may miss.
+// hiddenPrefix returns the path up to the first file or folder in p that must not be served to
+// visitors, or "" if there is none. report is true only for entries that the user might miss.
 func hiddenPrefix(p string) (part string, report bool) {
 	end := 0
 	for name := range strings.SplitSeq(p, "/") {
@@ -42,7 +43,8 @@ func hiddenPrefix(p string) (part string, report bool) {
 	return "", false
 }
 
-// admitPath reports whether a path is for visitors, and else notes it.
+// admitPath reports whether a path may be served to visitors. If not, it records the skipped name
+// for the user.
 func (b *sourceContents) admitPath(p string) bool {
 	part, report := hiddenPrefix(p)
 	if name := path.Base(part); report && len(b.skippedHidden) < maxReportedSkipped && !slices.Contains(b.skippedHidden, name) {
@@ -51,7 +53,8 @@ func (b *sourceContents) admitPath(p string) bool {
 	return part == ""
 }
 
-// classifyFiles finds the site among files, as people pack them.
+// classifyFiles finds the site among the files, allowing for the ways in which users commonly pack
+// a site, and assigns the files to the plans of b.
 func (b *sourceContents) classifyFiles(all []plannedFile) error {
 	for !isExport(all) {
 		dir := findSiteSubdir(all)
@@ -70,7 +73,7 @@ func (b *sourceContents) classifyFiles(all []plannedFile) error {
 	return b.validate()
 }
 
-// isExport reports whether files are those of a site's space, and nothing else.
+// isExport reports whether the files are an export of a site's space and nothing else.
 func isExport(all []plannedFile) bool {
 	ours := []string{site.PublicDir[1:], site.DraftDir[1:], site.DataDir[1:], ExportPagesDir}
 	other := func(f plannedFile) bool {
@@ -81,7 +84,8 @@ func isExport(all []plannedFile) bool {
 	return len(filesUnder(all, site.PublicDir[1:])) > 0 && (!slices.ContainsFunc(all, other) || hasStartPage && hasIndexPage(filesUnder(all, ExportPagesDir)))
 }
 
-// findSiteSubdir returns the folder that the site is in: the only one, or what a program has built. It is empty for the top.
+// findSiteSubdir returns the subfolder that contains the site: either the only top-level folder or
+// the output folder of a build tool. It returns "" if the site is at the top level.
 func findSiteSubdir(all []plannedFile) string {
 	if len(all) == 0 {
 		return ""
@@ -90,7 +94,7 @@ func findSiteSubdir(all []plannedFile) string {
 		return top
 	}
 	buildDirs := []string{"dist", "build", "_site", "out", "public", "www", "site", "html", "docs"}
-	if hasIndexPage(all) { // of a project, that page is what the program builds from
+	if hasIndexPage(all) { // in a source project, this index page is the input of the build tool
 		project := func(f plannedFile) bool { return f.name == "package.json" || f.name == "_config.yml" }
 		if buildDirs = buildDirs[:4]; !slices.ContainsFunc(all, project) {
 			return ""
@@ -108,7 +112,7 @@ func hasIndexPage(all []plannedFile) bool {
 	return slices.ContainsFunc(all, func(f plannedFile) bool { return isIndexPage(f.name) })
 }
 
-// filesUnder returns the files in a folder, by their names from there.
+// filesUnder returns the files in dir, with their names made relative to dir.
 func filesUnder(all []plannedFile, dir string) (inside []plannedFile) {
 	for _, f := range all {
 		var ok bool
@@ -119,7 +123,8 @@ func filesUnder(all []plannedFile, dir string) (inside []plannedFile) {
 	return inside
 }
 
-// withIndexPage makes the only page at the top the front page, too.
+// withIndexPage adds a copy of the only top-level page as the index page, if there is exactly one
+// such page.
 func withIndexPage(all []plannedFile) []plannedFile {
 	pages := slices.DeleteFunc(slices.Clone(all), func(f plannedFile) bool { return strings.Contains(f.name, "/") || !isPage(f.name) })
 	if len(pages) != 1 || isIndexPage(pages[0].name) {
@@ -132,7 +137,7 @@ func withIndexPage(all []plannedFile) []plannedFile {
 	return append(all, index)
 }
 
-// validate refuses what cannot be laid, before anything is.
+// validate rejects contents that cannot be staged, before anything is written.
 func (b *sourceContents) validate() error {
 	if len(b.pages.files) == 0 {
 		return newCodedError(catalog.ErrInvalidWrite, "site-empty")
@@ -156,9 +161,10 @@ func (b *sourceContents) validate() error {
 	return nil
 }
 
-// checkNames refuses two names that count as one, and more folders than a site may have files.
+// checkNames rejects two names that differ only in case, and more folders than a site may have
+// files.
 func checkNames(all []plannedFile) error {
-	taken, folders := map[string]string{}, 0 // by the folded path; a folder has a slash at its end
+	taken, folders := map[string]string{}, 0 // keyed by case-folded path; folders end with a slash
 	fold := cases.Fold()
 	for _, f := range all {
 		if strings.Count(f.name, "/") >= catalog.MaxPathDepth-1 {

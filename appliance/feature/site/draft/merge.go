@@ -14,16 +14,18 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// mergeBase is what was published when a draft was begun, by the names of the files. By it a change
-// in site.PublicDir is told from one in the draft.
+// mergeBase records, by file name, which versions were published when a draft was created. It is
+// the base of a three-way merge: it distinguishes a change in [site.PublicDir] from a change in the
+// draft.
 type mergeBase map[string]versionPair
 
-// versionPair is the version of a published file and that of its copy in the draft, which is empty when it got none.
+// versionPair holds the version of a published file and the version of its copy in the draft. The
+// second is empty if the file was not copied.
 type versionPair [2]string
 
 func mergeBasePath(draft space.Info) string { return site.WorkPrefix + draft.NodeID.String() + ".json" }
 
-// saveMergeBase stores the base of a folder that is to be the draft.
+// saveMergeBase stores the merge base of a staged folder that is about to become the draft.
 func (d Publisher) saveMergeBase(ctx context.Context, staged, public folderTree, copied bool) error {
 	b := mergeBase{}
 	for name := range public.files {
@@ -37,7 +39,8 @@ func (d Publisher) saveMergeBase(ctx context.Context, staged, public folderTree,
 	return err
 }
 
-// loadMergeBase returns the base of a draft. One that a file manager made has none: it stands for the files that are older than it.
+// loadMergeBase returns the merge base of a draft. A draft that was created with a file manager has
+// no stored base. Its base then consists of the published files that are older than the draft.
 func (d Publisher) loadMergeBase(ctx context.Context, draft, public folderTree) (mergeBase, error) {
 	b := mergeBase{}
 	file, err := d.fs.Open(ctx, mergeBasePath(draft.root))
@@ -60,7 +63,8 @@ func (d Publisher) loadMergeBase(ctx context.Context, draft, public folderTree) 
 	return b, nil
 }
 
-// mergeChanges does in mine what was done in theirs since the base, to the files that mine has left alone. The base follows.
+// mergeChanges applies to mine the changes that were made in theirs since the merge base, for the
+// files that mine has not changed. It updates the merge base accordingly.
 func (d Publisher) mergeChanges(ctx context.Context, b mergeBase, theirs, mine folderTree, r *Result) error {
 	changed, err := d.findChangesToMerge(ctx, b, theirs, mine, r)
 	if err != nil {
@@ -92,7 +96,8 @@ func (d Publisher) mergeChanges(ctx context.Context, b mergeBase, theirs, mine f
 	return err
 }
 
-// findChangesToMerge returns the names that are to be carried, and tells of those that both have changed.
+// findChangesToMerge returns the names of the files whose changes must be merged into mine. It
+// records in r the files that both sides have changed.
 func (d Publisher) findChangesToMerge(ctx context.Context, b mergeBase, theirs, mine folderTree, r *Result) (changed []string, err error) {
 	names := slices.AppendSeq(theirs.sortedNames(), maps.Keys(b))
 	slices.Sort(names)
@@ -117,7 +122,7 @@ func (d Publisher) findChangesToMerge(ctx context.Context, b mergeBase, theirs, 
 	return changed, nil
 }
 
-// mergeFile makes a file of mine what it is in theirs, and returns its version.
+// mergeFile makes a file in mine match the same file in theirs, and returns its new version.
 func (d Publisher) mergeFile(ctx context.Context, theirs, mine folderTree, name string) (string, error) {
 	if theirs.fileVersion(name) == "" {
 		_, err := d.fs.Remove(ctx, mine.fullPath(name), space.WriteOptions{})

@@ -6,8 +6,8 @@ import (
 	"io/fs"
 )
 
-// WriteZip writes a folder as a ZIP for Zip. Of hidden files only the names go along, so that they can be told.
-// Links to files are followed.
+// WriteZip writes a folder as a ZIP that [FromZip] can read. For hidden files it includes only the
+// names, so that they can be reported as skipped. Symbolic links to files are followed.
 func WriteZip(w io.Writer, folder fs.FS) error {
 	z := zip.NewWriter(w)
 	err := fs.WalkDir(folder, ".", func(name string, e fs.DirEntry, err error) error {
@@ -37,7 +37,7 @@ func addZipFile(z *zip.Writer, folder fs.FS, name string) error {
 	if err != nil {
 		return err
 	}
-	if !info.Mode().IsRegular() { // the box refuses it, in words
+	if !info.Mode().IsRegular() { // the box rejects this entry with a message for the user
 		head.SetMode(fs.ModeSymlink)
 		_, err := z.CreateHeader(head)
 		return err

@@ -9,10 +9,12 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// maxAttempts is how often a maker's step is taken anew because another's came first.
+// maxAttempts is how often an operation is attempted when the changes of other editors keep getting
+// in first.
 const maxAttempts = 8
 
-// Publish puts the draft in the place of what visitors get. Without a draft the result is Same: the form came twice.
+// Publish replaces the published files with the draft. If there is no draft, the form was submitted
+// twice, and Result.Unchanged is set.
 func (d Publisher) Publish(ctx context.Context) (r Result, err error) {
 	ctx = site.WithPublishing(ctx)
 	next, err := d.readTree(ctx, site.DraftDir)
@@ -39,9 +41,11 @@ func (d Publisher) Publish(ctx context.Context) (r Result, err error) {
 	return r, err
 }
 
-// Undo puts back what was published before, which can be undone in turn. The mark is that of the State
-// that the maker saw: a form that comes twice undoes once, and none undoes what its sender has not seen.
-// An empty one means whatever is published.
+// Undo restores the previously published version. An undo can itself be undone.
+//
+// versionToken is the State.VersionToken that the editor saw. It ensures that a form that is
+// submitted twice undoes only once, and that no request undoes a version that its sender has not
+// seen. An empty token matches whatever is published.
 func (d Publisher) Undo(ctx context.Context, versionToken string) (r Result, err error) {
 	ctx = site.WithPublishing(ctx)
 	public, err := d.readTree(ctx, site.PublicDir)
@@ -64,17 +68,20 @@ func (d Publisher) Undo(ctx context.Context, versionToken string) (r Result, err
 	return r, err
 }
 
-// UndoToDraft is Undo, and what was published becomes the draft again, unless there is one: its maker goes on with it.
+// UndoToDraft is like [Publisher.Undo] but also turns the undone version into the draft, so that
+// its editor can continue working on it. An existing draft is left alone.
 func (d Publisher) UndoToDraft(ctx context.Context, versionToken string) (Result, error) {
 	r, err := d.Undo(ctx, versionToken)
 	if err != nil {
 		return r, err
 	}
-	r.BecameDraft, _ = d.restoreUndoneAsDraft(site.WithPublishing(ctx)) // else another Undo has it
+	r.BecameDraft, _ = d.restoreUndoneAsDraft(site.WithPublishing(ctx)) // on failure, another Undo can still restore that version
 	return r, nil
 }
 
-// restoreUndoneAsDraft reports whether what the last Undo took away is the draft. What that had brought back itself is nobody's work.
+// restoreUndoneAsDraft turns the version that the last undo removed into the draft, and reports
+// whether that version is the draft afterwards. It skips a version that was itself restored by an
+// undo, because such a version is not anyone's work in progress.
 func (d Publisher) restoreUndoneAsDraft(ctx context.Context) (bool, error) {
 	public, err := d.readTree(ctx, site.PublicDir)
 	last := readPublishRecord(public.root)
@@ -102,7 +109,7 @@ func (d Publisher) restoreUndoneAsDraft(ctx context.Context) (bool, error) {
 	return true, d.setProps(ctx, site.DraftDir, map[string][]byte{site.ReplacedProp: nil})
 }
 
-// restoreToStaging takes a folder out of the removed, to where nobody sees it.
+// restoreToStaging restores a folder from the trash to a hidden staging path.
 func (d Publisher) restoreToStaging(ctx context.Context, before string) (folderTree, error) {
 	node, _ := parseNodeID(before)
 	at, err := d.fs.Locate(ctx, node[:])
@@ -120,14 +127,14 @@ func (d Publisher) restoreToStaging(ctx context.Context, before string) (folderT
 	return d.readTree(ctx, at.Path)
 }
 
-// publishOp is a whole folder on its way to be site.PublicDir.
+// publishOp describes a complete folder that is to become [site.PublicDir].
 type publishOp struct {
 	folder folderTree
-	base   mergeBase // nil: it replaces whatever is there
+	base   mergeBase // if nil, the folder replaces the published files without a merge
 	isUndo bool
 }
 
-// publishFolder takes a step, again if another maker's came first.
+// publishFolder publishes a folder. It retries if the change of another editor gets in first.
 func (d Publisher) publishFolder(ctx context.Context, s publishOp, r *Result) error {
 	node := s.folder.root.NodeID
 	for range maxAttempts {
@@ -143,7 +150,7 @@ func (d Publisher) publishFolder(ctx context.Context, s publishOp, r *Result) er
 		if s.folder.root.NodeID != node {
 			continue
 		}
-		if s.folder.fillResult(r); at.Path == site.PublicDir { // by the same form, or another maker
+		if s.folder.fillResult(r); at.Path == site.PublicDir { // already published by a duplicate request or by another editor
 			return nil
 		}
 		done, err := d.tryPublish(ctx, s, r)
@@ -154,7 +161,8 @@ func (d Publisher) publishFolder(ctx context.Context, s publishOp, r *Result) er
 	return newCodedError(space.ErrPrecondition, "site-changed")
 }
 
-// tryPublish takes a step once. It is not done when the folder lands beside another that came first.
+// tryPublish makes one attempt to publish a folder. done is false if the folder ends up as a
+// conflict copy because another folder was published first.
 func (d Publisher) tryPublish(ctx context.Context, s publishOp, r *Result) (done bool, err error) {
 	public, err := d.readTree(ctx, site.PublicDir)
 	if err != nil {
@@ -192,7 +200,8 @@ func (d Publisher) tryPublish(ctx context.Context, s publishOp, r *Result) (done
 	return true, err
 }
 
-// mergePublished carries into a draft what was changed in site.PublicDir, and returns it as it is then.
+// mergePublished merges the changes made in [site.PublicDir] into a draft and returns the updated
+// draft.
 func (d Publisher) mergePublished(ctx context.Context, s publishOp, public folderTree, r *Result) (folderTree, error) {
 	before := len(r.Merged)
 	err := d.mergeChanges(ctx, s.base, public, s.folder, r)
@@ -205,7 +214,8 @@ func (d Publisher) mergePublished(ctx context.Context, s publishOp, public folde
 	return s.folder, site.CheckLimits(r.FileCount, r.Bytes)
 }
 
-// mergeLateChanges sees to a file that came into the replaced folder in its very last moment.
+// mergeLateChanges merges the files that were written to the old published folder just before it
+// was replaced.
 func (d Publisher) mergeLateChanges(ctx context.Context, b mergeBase, seen folderTree, r *Result) error {
 	trashed, err := d.findInTrash(ctx, seen.root.NodeID)
 	if err != nil || trashed.Digest == seen.root.Digest {
@@ -224,8 +234,9 @@ func (d Publisher) mergeLateChanges(ctx context.Context, b mergeBase, seen folde
 	return err
 }
 
-// moveIfUnchanged gives a folder the place of another, if it is still the one that was read: a folder
-// that is removed while it is laid is made again, with only the later files.
+// moveIfUnchanged moves a folder over another one, provided that it is still the folder that was
+// read. The check is needed because a folder that is deleted during staging is recreated with only
+// the later files.
 func (d Publisher) moveIfUnchanged(ctx context.Context, folder folderTree, to string) (space.WriteResult, error) {
 	current, err := d.fs.Stat(ctx, folder.path)
 	if err == nil && current.NodeID != folder.root.NodeID {
@@ -237,7 +248,8 @@ func (d Publisher) moveIfUnchanged(ctx context.Context, folder folderTree, to st
 	return d.fs.Move(ctx, folder.path, to, space.MoveOptions{Overwrite: true})
 }
 
-// forceMove moves a folder over whatever has a name.
+// forceMove moves a folder over whatever is at the path to. It retries if the move produces a
+// conflict copy.
 func (d Publisher) forceMove(ctx context.Context, from, to string) (a space.WriteResult, err error) {
 	for range maxAttempts {
 		if a, err = d.fs.Move(ctx, from, to, space.MoveOptions{Overwrite: true}); err != nil || !a.IsConflictCopy {

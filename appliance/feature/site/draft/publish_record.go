@@ -16,20 +16,22 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// Properties of a published folder, in JSON. They travel with it, so they change in the same step as the pages.
+// Properties of a published folder, with JSON values. They move with the folder, so they change
+// atomically with the pages.
 const (
 	publishRecordProp = "redhen:published"
 	originProp        = "redhen:origin"
 )
 
-// publishRecord says how a folder came to be published.
+// publishRecord records how a folder was published.
 type publishRecord struct {
 	By       ident.AccountID `json:"by"`
 	AtMillis int64           `json:"at"` // Unix milliseconds
-	// PreviousNode is the node of the folder that it replaced, in hex.
+	// PreviousNode is the node ID, in hex, of the folder that this folder replaced.
 	PreviousNode string `json:"before,omitempty"`
 	WasEmpty     bool   `json:"wasEmpty,omitempty"`
-	// IsUndo says that it came back, and Of what the mark of the site was then.
+	// IsUndo reports that the folder was restored by an undo. UndoneToken is the version token that
+	// the site had at that time.
 	IsUndo      bool   `json:"undo,omitempty"`
 	UndoneToken string `json:"of,omitempty"`
 }
@@ -52,10 +54,11 @@ func versionTokenOf(top space.Info) string {
 	return top.NodeID.String() + "-" + strconv.FormatInt(readPublishRecord(top).AtMillis, 36)
 }
 
-// writePublishRecord notes on a folder that it is about to replace what is published, and on that, that it is replaced.
+// writePublishRecord stores a publish record on the folder at p, which is about to replace the
+// published folder. It also marks the published folder as replaced.
 func (d Publisher) writePublishRecord(ctx context.Context, p string, public folderTree, undo bool) error {
 	s := publishRecord{By: d.fs.Account(), AtMillis: time.Now().UnixMilli(), WasEmpty: len(public.files) == 0, IsUndo: undo}
-	if last := readPublishRecord(public.root).AtMillis; s.AtMillis <= last && last-s.AtMillis < 1000 { // so that no mark comes twice
+	if last := readPublishRecord(public.root).AtMillis; s.AtMillis <= last && last-s.AtMillis < 1000 { // keeps version tokens unique
 		s.AtMillis = last + 1
 	}
 	if undo {
@@ -80,7 +83,7 @@ func (d Publisher) setProps(ctx context.Context, p string, props map[string][]by
 }
 
 func marshalJSON(v any) []byte {
-	b, _ := json.Marshal(v) // our values have only texts and numbers
+	b, _ := json.Marshal(v) // never fails: the values contain only strings and numbers
 	return b
 }
 
@@ -90,13 +93,13 @@ func parseNodeID(text string) (n catalog.NodeID, ok bool) {
 	return n, err == nil && len(b) == len(n) && n != catalog.Root
 }
 
-// canRestore reports whether a folder that was published can come back whole.
+// canRestore reports whether a previously published folder can be restored completely.
 func (d Publisher) canRestore(ctx context.Context, before string) (bool, error) {
 	node, ok := parseNodeID(before)
 	if !ok {
 		return false, nil
 	}
-	if at, err := d.fs.Locate(ctx, node[:]); err == nil { // an Undo broke off
+	if at, err := d.fs.Locate(ctx, node[:]); err == nil { // an earlier Undo was interrupted
 		return at.Path != site.PublicDir, nil
 	}
 	trashed, err := d.findInTrash(ctx, node)
@@ -106,7 +109,7 @@ func (d Publisher) canRestore(ctx context.Context, before string) (bool, error) 
 	return err == nil && trashed.PurgedFiles == 0, err
 }
 
-// findInTrash finds something among the removed.
+// findInTrash returns the trash item that has the given node ID.
 func (d Publisher) findInTrash(ctx context.Context, node catalog.NodeID) (space.TrashItem, error) {
 	for cursor := ""; ; {
 		rows, next, err := d.fs.ListTrash(ctx, cursor, 500)

@@ -11,21 +11,23 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// Source is what a site is made of. It is read once.
+// Source supplies the files from which a site is built. It can be read only once.
 type Source struct {
 	read func(context.Context, *space.FS) (*sourceContents, error)
 }
 
-// sourceContents is a source, sorted out.
+// sourceContents holds the files of a Source, grouped by their destination.
 type sourceContents struct {
-	// pages is for visitors. Only an export has the others: records are all else, by their names from the top of the space.
+	// pages holds the files to publish. Only an export also fills draft and records. records holds
+	// all remaining files, named relative to the root of the space.
 	pages, draft, records folderPlan
 	isExport              bool
 	skippedHidden         []string
 	unredactable          nameCollector
 }
 
-// FromFS is a starter: all its files, as they are.
+// FromFS returns a Source with all files of a file system, unmodified. It is used for starter
+// templates.
 func FromFS(all fs.FS) Source {
 	return Source{func(_ context.Context, to *space.FS) (*sourceContents, error) {
 		b := new(sourceContents)
@@ -57,7 +59,7 @@ func putFromOpener(ctx context.Context, to *space.FS, p string, open func() (io.
 	return putStaged(ctx, to, p, c, time.Time{})
 }
 
-// isPage reports whether a name is that of a page.
+// isPage reports whether name is the name of an HTML or Markdown page.
 func isPage(name string) bool {
 	switch strings.ToLower(path.Ext(name)) {
 	case ".html", ".htm", ".md", ".markdown":
@@ -66,7 +68,7 @@ func isPage(name string) bool {
 	return false
 }
 
-// isIndexPage reports whether a path from the top is that of the front page.
+// isIndexPage reports whether a path relative to the site's root is the index page.
 func isIndexPage(name string) bool {
 	return isPage(name) && strings.EqualFold(strings.TrimSuffix(name, path.Ext(name)), "index")
 }

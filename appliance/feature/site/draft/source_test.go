@@ -17,7 +17,8 @@ import (
 	"redhen/appliance/files/space/spacetest"
 )
 
-// buildZip packs files, each with its last name as its text. Change may alter what the list says of one.
+// buildZip returns a ZIP of the named files, each of which contains its own base name. If change is
+// not nil, it may alter the directory header of the last file.
 func buildZip(t testing.TB, change func(*zip.FileHeader), names ...string) []byte {
 	var b bytes.Buffer
 	z := zip.NewWriter(&b)
@@ -31,7 +32,7 @@ func buildZip(t testing.TB, change func(*zip.FileHeader), names ...string) []byt
 		io.WriteString(w, name[strings.LastIndexAny(name, `/\`)+1:])
 		heads = append(heads, head)
 	}
-	if _, err := z.Create("last/"); err == nil && change != nil { // which ends the file before it
+	if _, err := z.Create("last/"); err == nil && change != nil { // adding this entry finishes the previous file
 		change(heads[len(heads)-1])
 	}
 	z.Close()
@@ -79,10 +80,11 @@ func TestSource_FindsSiteInCommonLayouts(t *testing.T) {
 	m.assertFolder(site.PublicDir, siteFiles{"Grüße.html": "Gr\x81\xe1e.html", "index.html": "Gr\x81\xe1e.html", ".well-known/a": "a"})
 }
 
+// badZips returns invalid ZIPs, each keyed by a part of the error message that it must cause.
 func badZips(t testing.TB) map[string][]byte {
 	good := buildZip(t, nil, "index.html", "b")
 	withHeader := func(change func(*zip.FileHeader)) []byte { return buildZip(t, change, "index.html", "b") }
-	wrongSize := bytes.Clone(good) // more comes out than its list says
+	wrongSize := bytes.Clone(good) // a file is longer than the ZIP's directory declares
 	wrongSize[bytes.Index(wrongSize, []byte("PK\x01\x02"))+24] = 1
 	many := make([]string, site.MaxFiles+1)
 	for i := range many {

@@ -18,19 +18,23 @@ import (
 )
 
 const (
-	// maxStagingAge is longer than a whole site takes over a slow line.
+	// maxStagingAge is the age at which a staging folder counts as abandoned. It is longer than the
+	// upload of an entire site takes over a slow uplink.
 	maxStagingAge = 12 * time.Hour
-	// cleanupTimeout is how long a failed step tries to leave nothing behind. What stays goes when it is stale.
+	// cleanupTimeout is how long a failed operation tries to delete its leftovers. Whatever remains
+	// is deleted after maxStagingAge.
 	cleanupTimeout = 3 * time.Second
 )
 
-// ReplaceDraft makes the draft of a source. A draft that is there is removed, but only when the new one is whole.
+// ReplaceDraft creates the draft from a source. An existing draft is deleted, but only after the
+// new one is complete.
 func (d Publisher) ReplaceDraft(ctx context.Context, src Source) (Result, error) {
 	ctx = site.WithWorkAccess(ctx)
 	return d.withSource(ctx, src, func(b *sourceContents, r *Result) error { return d.stageDraft(ctx, b.pages, r) })
 }
 
-// PublishSource publishes a source in the place of all that visitors get. Records and the draft stay.
+// PublishSource publishes a source in place of all published files. Visitor records and an existing
+// draft are kept.
 func (d Publisher) PublishSource(ctx context.Context, src Source) (Result, error) {
 	ctx = site.WithPublishing(ctx)
 	return d.withSource(ctx, src, func(b *sourceContents, r *Result) error {
@@ -45,9 +49,10 @@ func (d Publisher) PublishSource(ctx context.Context, src Source) (Result, error
 	})
 }
 
-// withSource reads a source and brings its records back, before the pages that show them.
+// withSource reads a source, restores its visitor records, and then calls use. The records come
+// first because the pages display them.
 func (d Publisher) withSource(ctx context.Context, src Source, use func(*sourceContents, *Result) error) (r Result, err error) {
-	ctx, cancel := context.WithCancel(ctx) // ends what the source has open
+	ctx, cancel := context.WithCancel(ctx) // cancelling closes the files that the source has open
 	defer cancel()
 	b, err := src.read(ctx, d.fs)
 	if err != nil {
@@ -77,28 +82,29 @@ func (d Publisher) stageDraft(ctx context.Context, p folderPlan, r *Result) erro
 	})
 }
 
-// folderPlan is what a folder is to have.
+// folderPlan describes the contents that a folder should get.
 type folderPlan struct {
 	files  []plannedFile
-	dirs   []string // may lack those that have files
+	dirs   []string // may omit the directories that contain files
 	origin []byte   // the value of originProp
 }
 
-// plannedFile is one of a plan.
+// plannedFile is a file in a folderPlan.
 type plannedFile struct {
-	name string // from the top, with slashes
+	name string // slash-separated path relative to the folder
 	size int64
-	// writeTo writes it at a path.
+	// writeTo writes the file to the given path.
 	writeTo func(ctx context.Context, to string) error
 }
 
-// planCopy plans a copy of a folder of the site. No byte is copied.
+// planCopy plans a copy of one of the site's folders. The copy shares the file contents, so no
+// bytes are copied.
 func (d Publisher) planCopy(t folderTree) folderPlan {
 	p := folderPlan{dirs: t.dirs, origin: t.root.Props[originProp]}
 	for _, name := range t.sortedNames() {
 		p.files = append(p.files, plannedFile{name: name, writeTo: func(ctx context.Context, to string) error {
 			_, err := d.fs.Copy(ctx, t.fullPath(name), to, space.CopyOptions{})
-			return ignoreError(err, space.ErrNotFound) // removed meanwhile
+			return ignoreError(err, space.ErrNotFound) // the file was deleted in the meantime
 		}})
 	}
 	return p
@@ -106,7 +112,9 @@ func (d Publisher) planCopy(t folderTree) folderPlan {
 
 func newStagingPath() string { return site.WorkPrefix + strings.ToLower(rand.Text()) }
 
-// withStagedFolder lays a folder where nobody sees it, and has it used when it is whole. What use leaves there is removed.
+// withStagedFolder writes a plan to a hidden staging folder and calls use once the folder is
+// complete. It deletes the folder afterwards unless use has made it the draft or the published
+// folder.
 func (d Publisher) withStagedFolder(ctx context.Context, p folderPlan, use func(folderTree) error) error {
 	at := newStagingPath()
 	created, err := d.fs.Mkdir(ctx, at, space.WriteOptions{})
@@ -127,7 +135,7 @@ func (d Publisher) withStagedFolder(ctx context.Context, p folderPlan, use func(
 	if err != nil {
 		return err
 	}
-	if staged.root.NodeID != created.Info.NodeID { // swept, and made again for the later files
+	if staged.root.NodeID != created.Info.NodeID { // the folder was swept and then recreated for the later files
 		return newCodedError(space.ErrPrecondition, "site-changed")
 	}
 	return use(staged)
@@ -144,17 +152,20 @@ func (d Publisher) writePlan(ctx context.Context, top string, p folderPlan) erro
 	return forEachConcurrently(ctx, p.files, func(ctx context.Context, f plannedFile) error { return f.writeTo(ctx, path.Join(top, f.name)) })
 }
 
-// cleanUpFolder removes something of ours unless it has got to one of some places, also when the maker has gone or the house is cut off.
+// cleanUpFolder deletes a folder that this package created, unless the folder has been moved to one
+// of the paths in unless. It works even if the editor's request was cancelled or the house is
+// partitioned.
 func (d Publisher) cleanUpFolder(ctx context.Context, node catalog.NodeID, unless ...string) {
 	ctx, cancel := context.WithTimeout(site.WithWorkAccess(context.WithoutCancel(ctx)), cleanupTimeout)
 	defer cancel()
 	if at, err := d.fs.Locate(ctx, node[:]); err == nil && !slices.Contains(unless, at.Path) {
-		_ = d.renameAndRemove(ctx, at.Path, newStagingPath()) // else sweep does it
+		_ = d.renameAndRemove(ctx, at.Path, newStagingPath()) // on failure, sweepStale deletes it later
 	}
 }
 
-// renameAndRemove gives a folder another name first. A removal follows its folder, even to site.PublicDir if that is
-// published in the same moment; of two moves only the first is done.
+// renameAndRemove renames a folder and then deletes it. A plain delete would follow the folder,
+// even to [site.PublicDir] if the folder is published concurrently. Of two concurrent moves, by
+// contrast, only the first takes effect.
 func (d Publisher) renameAndRemove(ctx context.Context, p, tempPath string) error {
 	a, err := d.fs.Move(ctx, p, tempPath, space.MoveOptions{Overwrite: true})
 	if err == nil {
@@ -163,9 +174,10 @@ func (d Publisher) renameAndRemove(ctx context.Context, p, tempPath string) erro
 	return err
 }
 
-// sweepStale removes what steps have left that broke off, and the bases of drafts that are gone.
+// sweepStale deletes the leftovers of interrupted operations and the merge bases of drafts that do
+// not exist any more.
 func (d Publisher) sweepStale(ctx context.Context) {
-	top, _ := d.fs.List(ctx, "/") // what is not swept now is in nobody's way
+	top, _ := d.fs.List(ctx, "/") // leftovers that are missed now do no harm
 	inUse := map[string]bool{}
 	for _, info := range top {
 		inUse[mergeBasePath(info)] = !strings.HasPrefix(info.Path, site.WorkPrefix)
@@ -178,13 +190,13 @@ func (d Publisher) sweepStale(ctx context.Context) {
 	})
 }
 
-// putStaged names bytes that are kept.
+// putStaged creates a file from staged content.
 func putStaged(ctx context.Context, fs *space.FS, to string, c manifest.Content, modified time.Time) error {
 	opt := space.PutOptions{RejectNameCollision: true}
 	if space.IsValidFileTime(modified) {
 		opt.ModTime = modified
 	}
-	if !strings.HasPrefix(to, site.WorkPrefix) { // of an export: what the site has by now is newer
+	if !strings.HasPrefix(to, site.WorkPrefix) { // a file from an export: the site's current file is newer
 		opt.IfNoneMatch = []string{"*"}
 		opt.LastWriterWins = c.Size <= manifest.MaxInlineSize && space.IsWithin(to, site.DataDir) && !space.IsWithin(to, site.DataDir+"/files")
 	}

@@ -14,10 +14,11 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// folderTree is a folder with all that is in it, by paths from its top: "img/a.jpg".
+// folderTree is a recursive listing of a folder. Paths are relative to the folder, as in
+// "img/a.jpg".
 type folderTree struct {
 	path  string
-	root  space.Info // zero when there is no such folder
+	root  space.Info // zero if the folder does not exist
 	files map[string]space.Info
 	dirs  []string
 }
@@ -40,7 +41,8 @@ func (d Publisher) readTree(ctx context.Context, p string) (folderTree, error) {
 	return t, err
 }
 
-// walkFolder shows what is below a folder, and goes into the folders for which visit says so. One that goes meanwhile is empty.
+// walkFolder calls visit for the entries below a folder and descends into the subfolders for which
+// visit returns true. A folder that is deleted during the walk is treated as empty.
 func walkFolder(ctx context.Context, fs *space.FS, top, dir string, visit func(name string, info space.Info) (bool, error)) error {
 	list, err := fs.List(ctx, path.Join(top, dir))
 	if err != nil {
@@ -64,7 +66,7 @@ func (t folderTree) fullPath(name string) string { return t.path + "/" + name }
 func (t folderTree) sortedNames() []string       { return slices.Sorted(maps.Keys(t.files)) }
 func (t folderTree) hasIndexPage() bool          { return slices.ContainsFunc(t.sortedNames(), isIndexPage) }
 
-// fileVersion is that of a file, empty when there is none.
+// fileVersion returns the version of a file, or "" if the file does not exist.
 func (t folderTree) fileVersion(name string) string { return versionOf(t.files[name]) }
 
 func versionOf(file space.Info) string { return strings.Trim(file.ETag(), `"`) }
@@ -76,12 +78,13 @@ func (t folderTree) totalBytes() (sum int64) {
 	return sum
 }
 
-// fillResult puts its figures into a result.
+// fillResult stores the file count, the size and the presence of an index page in r.
 func (t folderTree) fillResult(r *Result) {
 	r.FileCount, r.Bytes, r.HasIndexPage = len(t.files), t.totalBytes(), t.hasIndexPage()
 }
 
-// treesEqual reports whether two folders have the same files. Copies that the base knows of are not looked at.
+// treesEqual reports whether two folders have the same files. It does not compare the files that
+// the merge base records as unmodified copies.
 func (d Publisher) treesEqual(ctx context.Context, mine, theirs folderTree, b mergeBase) (bool, error) {
 	if !maps.EqualFunc(mine.files, theirs.files, func(a, b space.Info) bool { return a.Size == b.Size }) {
 		return false, nil
@@ -100,7 +103,8 @@ func (d Publisher) treesEqual(ctx context.Context, mine, theirs folderTree, b me
 	return err == nil, ignoreError(err, errDiffers)
 }
 
-// haveSameContent reports whether two folders have the same under a name, or both nothing.
+// haveSameContent reports whether two folders have identical content under a name, or both lack the
+// name.
 func (d Publisher) haveSameContent(ctx context.Context, a, b folderTree, name string) (bool, error) {
 	if a.fileVersion(name) == "" || b.fileVersion(name) == "" {
 		return a.fileVersion(name) == b.fileVersion(name), nil
@@ -111,7 +115,7 @@ func (d Publisher) haveSameContent(ctx context.Context, a, b folderTree, name st
 	return err == nil && x == y, ignoreError(err, space.ErrNotFound)
 }
 
-// forEachConcurrently does something for all, side by side, until the first error.
+// forEachConcurrently calls do for all elements concurrently and stops at the first error.
 func forEachConcurrently[T any](ctx context.Context, all []T, do func(context.Context, T) error) error {
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(space.MaxConcurrentWrites)
@@ -126,7 +130,7 @@ func forEachConcurrently[T any](ctx context.Context, all []T, do func(context.Co
 	return ctx.Err()
 }
 
-// createFolders makes some below a top, and those above them, a level at a time.
+// createFolders creates dirs and their parents below top, one depth level at a time.
 func (d Publisher) createFolders(ctx context.Context, top string, dirs []string) error {
 	levels := map[int][]string{}
 	seen := map[string]bool{".": true}

@@ -13,17 +13,18 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// UploadedFile is one file of those that a person sends.
+// UploadedFile is one of the files that a user uploads.
 type UploadedFile struct {
-	// Path has the folders that it was in: "eggs/img/hen.jpg".
+	// Path includes the folders that contained the file, as in "eggs/img/hen.jpg".
 	Path string
-	// ModTime is zero when it is not known.
+	// ModTime is zero if the modification time is unknown.
 	ModTime time.Time
 	Body    io.Reader
 }
 
-// FromUpload is what a person has dropped on a page: a folder, some files, or one ZIP or .xdc file.
-// Next gives one after the other, and then io.EOF; each is read to its end before the next is asked for.
+// FromUpload returns a Source for what a user dropped onto a web page: a folder, several files, or
+// a single ZIP or .xdc file. The function next returns one file per call and then io.EOF. Each file
+// is read to its end before next is called again.
 func FromUpload(next func() (UploadedFile, error)) Source {
 	return Source{func(ctx context.Context, to *space.FS) (*sourceContents, error) {
 		r, w := io.Pipe()
@@ -48,7 +49,8 @@ func FromUpload(next func() (UploadedFile, error)) Source {
 	}}
 }
 
-// zipUploadedFiles makes one ZIP of all: which folder is the site shows only when the last name has come.
+// zipUploadedFiles writes all uploaded files to one ZIP. They must be buffered because the folder
+// that contains the site is known only after the last name has arrived.
 func zipUploadedFiles(w io.Writer, next func() (UploadedFile, error)) error {
 	z := zip.NewWriter(w)
 	seen := map[string]bool{}
@@ -59,10 +61,10 @@ func zipUploadedFiles(w io.Writer, next func() (UploadedFile, error)) error {
 		} else if err != nil {
 			return err
 		}
-		// The files of a browser's drop begin with a slash.
+		// The paths of files dropped in a browser begin with a slash.
 		name := strings.TrimLeft(strings.ReplaceAll(d.Path, `\`, "/"), "/")
 		if part, _ := hiddenPrefix(path.Clean(name)); part != "" && !strings.HasPrefix(part, "..") {
-			if name, d.Body = part, strings.NewReader(""); seen[part] || len(seen) > maxRestoredRecords { // only its name is told
+			if name, d.Body = part, strings.NewReader(""); seen[part] || len(seen) > maxRestoredRecords { // only the name is kept, for the report
 				continue
 			}
 			seen[part] = true
@@ -82,7 +84,7 @@ func zipUploadedFiles(w io.Writer, next func() (UploadedFile, error)) error {
 	return newCodedError(space.ErrLimitExceeded, "site-files")
 }
 
-// maxUploadPathBytes bounds the path of a dropped file, in bytes.
+// maxUploadPathBytes is the maximum length of an uploaded file's path in bytes.
 const maxUploadPathBytes = 1024
 
 func timeOrNow(t time.Time) time.Time {
@@ -96,7 +98,7 @@ func isArchiveName(name string) bool {
 	return sourcefs.IsArchive(name) || strings.EqualFold(path.Ext(name), ".xdc")
 }
 
-// nestedZipEntries lists a ZIP that stands unpacked in another.
+// nestedZipEntries lists the entries of a ZIP that is stored uncompressed inside another ZIP.
 func nestedZipEntries(outer io.ReaderAt, e *zip.File) ([]*zip.File, error) {
 	at, err := e.DataOffset()
 	if err != nil {

@@ -18,10 +18,12 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// maxZipBytes bounds a ZIP, in bytes: an export has pages twice, a draft and records.
+// maxZipBytes is the maximum size of a ZIP in bytes. An export contains the pages twice, a draft,
+// and visitor records.
 const maxZipBytes = 4*site.MaxBytes + 64<<20
 
-// FromZip is a ZIP or an .xdc file. It is kept on the disk while it is read, not in memory.
+// FromZip returns a Source for a ZIP or .xdc file. The file is buffered on disk, not in memory,
+// while it is read.
 func FromZip(r io.Reader) Source {
 	return Source{func(ctx context.Context, to *space.FS) (*sourceContents, error) {
 		spooled, err := spoolToDisk(ctx, to, r)
@@ -36,7 +38,7 @@ func FromZip(r io.Reader) Source {
 	}}
 }
 
-// spoolToDisk keeps bytes under no name, for as long as ctx lasts.
+// spoolToDisk stages the bytes of r without a name. They remain readable until ctx is done.
 func spoolToDisk(ctx context.Context, to *space.FS, r io.Reader) (*io.SectionReader, error) {
 	if space.SizeHint(r) > maxZipBytes {
 		return nil, site.CheckLimits(0, space.SizeHint(r))
@@ -61,7 +63,7 @@ func openStaged(ctx context.Context, fs *space.FS, c manifest.Content) (*io.Sect
 func readZipEntries(r *io.SectionReader) ([]*zip.File, error) {
 	entries, err := sourcefs.ZipEntries(r, r.Size())
 	head := make([]byte, 2)
-	switch _, _ = r.ReadAt(head, 0); { // what has no head is no ZIP
+	switch _, _ = r.ReadAt(head, 0); { // a file whose first bytes cannot be read is not a ZIP
 	case errors.Is(err, sourcefs.ErrTooManyZipEntries):
 		return nil, site.CheckLimits(site.MaxFiles+1, 0)
 	case errors.Is(err, sourcefs.ErrCorruptZip) && string(head) != "PK":
@@ -72,13 +74,14 @@ func readZipEntries(r *io.SectionReader) ([]*zip.File, error) {
 	return entries, err
 }
 
-// zipExtractor lays the files of one ZIP.
+// zipExtractor extracts the files of one ZIP into a site.
 type zipExtractor struct {
 	sourceContents
 	to *space.FS
-	// skipRedaction says that the files are an app's or were on a site before: pictures are not veiled.
+	// skipRedaction reports that the files belong to an app or come from an export of a site. Their
+	// images are not redacted.
 	skipRedaction bool
-	readMu        sync.Mutex // held while a file is read: the ZIP has little of itself in memory
+	readMu        sync.Mutex // held while a file is read, because little of the ZIP is buffered in memory
 }
 
 func unpackZip(to *space.FS, entries []*zip.File) (*sourceContents, error) {
@@ -105,7 +108,8 @@ func unpackZip(to *space.FS, entries []*zip.File) (*sourceContents, error) {
 	return &u.sourceContents, nil
 }
 
-// cleanEntryName returns a name of a ZIP or a dropped folder from its top.
+// cleanEntryName validates a name from a ZIP or an uploaded folder and returns it as a clean
+// relative path. It returns "" for an entry that should be skipped.
 func cleanEntryName(name string) (string, error) {
 	if strings.HasSuffix(name, "/") && !strings.Contains(name, "..") {
 		return "", nil
@@ -113,7 +117,7 @@ func cleanEntryName(name string) (string, error) {
 	if strings.HasPrefix(name, "/") || len(name) > 2 && name[1:3] == ":/" || slices.Contains(strings.Split(name, "/"), "..") {
 		return "", newCodedError(space.ErrBadName, "site-outside", "name", displayName(name))
 	}
-	if path.Base(name) == "Icon\r" { // a Mac's picture of the folder
+	if path.Base(name) == "Icon\r" { // the folder icon on macOS
 		return "", nil
 	}
 	clean, err := space.Clean(name)
@@ -123,7 +127,7 @@ func cleanEntryName(name string) (string, error) {
 	return clean[1:], nil
 }
 
-// displayName is a stranger's name for a sentence.
+// displayName sanitizes and shortens an untrusted name for use in a message.
 func displayName(name string) string {
 	runes := []rune(space.SanitizePath(strings.ToValidUTF8(name, "?")))
 	if len(runes) > 100 {
@@ -155,7 +159,8 @@ func (u *zipExtractor) extractFile(ctx context.Context, e *zip.File, p string) e
 	return putStaged(ctx, u.to, p, c, e.Modified)
 }
 
-// stageEntry stores the bytes of a file. Package zip gives no more of them than its list has announced.
+// stageEntry stages the content of a ZIP entry. Package zip never returns more bytes than the ZIP's
+// directory declares.
 func (u *zipExtractor) stageEntry(ctx context.Context, e *zip.File) (manifest.Content, error) {
 	u.readMu.Lock()
 	defer u.readMu.Unlock()
@@ -171,7 +176,7 @@ func (u *zipExtractor) stageEntry(ctx context.Context, e *zip.File) (manifest.Co
 	original, closer := openStaged(ctx, u.to, c)
 	defer closer.Close()
 	redacted, err := stageRedacted(ctx, u.to, original)
-	if errors.Is(err, errCannotRedact) { // it was packed for a site, by somebody who chose it
+	if errors.Is(err, errCannotRedact) { // keep the original: the user deliberately packed it for a site
 		return c, nil
 	}
 	return redacted, err

@@ -1,5 +1,8 @@
-// Package hostnames is the host names of sites: one below the circle's name for each, and domains of their own. It
-// says which site a name is for, and gets each domain its certificate once it leads to the circle.
+// Package hostnames manages the host names of sites. Each site has a subdomain of the circle's
+// public domain and may also have custom domains.
+//
+// The package maps host names to sites. It also obtains a TLS certificate for each custom domain
+// once the domain resolves to the circle.
 package hostnames
 
 import (
@@ -17,10 +20,11 @@ import (
 	"redhen/appliance/public/domain"
 )
 
-// MaxCustomDomains is how many own domains the sites of a circle have together. Each takes room in the vault, and at relays.
+// MaxCustomDomains is the maximum number of custom domains of all sites in a circle together. Each
+// domain takes up space in the vault and at relays.
 const MaxCustomDomains = 64
 
-// PublicDomain is the circle's public name; *domain.Manager is one.
+// PublicDomain provides the circle's public domain. It is implemented by [domain.Manager].
 type PublicDomain interface {
 	Name() string
 	HasWildcard() bool
@@ -28,14 +32,15 @@ type PublicDomain interface {
 	LatestReport() domain.StatusReport
 }
 
-// SiteLookup are those of the circle; site.Sites is one.
+// SiteLookup looks up the sites of the circle. It is implemented by [site.Sites].
 type SiteLookup interface {
 	List() ([]site.Site, error)
 	ByName(name string) (site.Site, error)
 	ByDomain(domain string) (site.Site, error)
 }
 
-// CertStore are the certificates of own domains; *certs.CustomDomainCerts is one.
+// CertStore manages the certificates of custom domains. It is implemented by
+// [certs.CustomDomainCerts].
 type CertStore interface {
 	CertInfo(domain string) certs.CertInfo
 	ListCerts() []certs.CertInfo
@@ -43,30 +48,34 @@ type CertStore interface {
 	DeleteCert(context.Context, certs.Order) error
 }
 
-// Config is what Hosts stands on. The first group is needed.
+// Config holds the dependencies of a Manager. The fields up to and including OrderTemplate are
+// required.
 type Config struct {
 	Domain PublicDomain
 	Sites  SiteLookup
 	Certs  CertStore
 	Vault  domain.Vault
-	// HasSubdomainCert reports whether this box has a certificate for a name below the circle's.
+	// HasSubdomainCert reports whether this box has a certificate for a subdomain of the circle's
+	// domain.
 	HasSubdomainCert func(name string) bool
-	// OrderTemplate says from whom certificates come; false: this box is not the one to order them now.
+	// OrderTemplate returns the order that specifies the certificate authority. It returns false if
+	// this box is not currently responsible for ordering certificates.
 	OrderTemplate func(context.Context) (certs.Order, bool)
 
-	// LookupIP asks for the addresses of a name; nil: the machine's resolver.
+	// LookupIP resolves a name to its addresses. Nil means the system resolver.
 	LookupIP     func(ctx context.Context, name string) ([]netip.Addr, error)
-	PollInterval time.Duration // between two looks at a domain that works; 0: 10 minutes
-	Logger       *slog.Logger  // nil: none
+	PollInterval time.Duration // between checks of a working domain; 0 means 10 minutes
+	Logger       *slog.Logger  // nil disables logging
 }
 
-// Manager are the names. It is safe for concurrent use.
+// Manager maps host names to sites and maintains the certificates of custom domains. It is safe for
+// concurrent use.
 type Manager struct {
 	cfg        Config
-	lastLookup map[string]time.Time // when each domain was looked up last; of Run alone
+	lastLookup map[string]time.Time // last DNS lookup of each domain; used only by Run
 }
 
-// New returns the names. Domains are looked after only while Run does.
+// New returns a Manager. Custom domains are maintained only while [Manager.Run] is running.
 func New(cfg Config) *Manager {
 	if cfg.LookupIP == nil {
 		cfg.LookupIP = func(ctx context.Context, name string) ([]netip.Addr, error) {
@@ -80,10 +89,12 @@ func New(cfg Config) *Manager {
 	return &Manager{cfg: cfg, lastLookup: map[string]time.Time{}}
 }
 
-// CircleDomain is the circle's public name; empty: it has none, and no site has a host name.
+// CircleDomain returns the circle's public domain. If it is empty, the circle has no domain and no
+// site has a host name.
 func (h *Manager) CircleDomain() string { return h.cfg.Domain.Name() }
 
-// ClaimingSite returns the site that claims a host name, which is in lower case and has no port. An own domain may be anybody's yet.
+// ClaimingSite returns the site that claims a host name, which must be in lower case and have no
+// port. A claimed custom domain is unverified and may belong to anyone.
 func (h *Manager) ClaimingSite(host string) (s site.Site, ok bool) {
 	if label, isSubdomain := h.cfg.Domain.SiteLabel(host); isSubdomain {
 		s, err := h.cfg.Sites.ByName(label)
@@ -98,8 +109,10 @@ func (h *Manager) ClaimingSite(host string) (s site.Site, ok bool) {
 
 func isWithinDomain(host, name string) bool { return host == name || strings.HasSuffix(host, "."+name) }
 
-// SiteNameForHost returns the name of the site that answers at a host name. An own domain counts once an authority has seen that it
-// leads here: else a maker could take a name by which people at home open the circle's pages.
+// SiteNameForHost returns the name of the site that is served at a host name. A custom domain
+// counts only after a certificate authority has verified that it resolves to the circle. Otherwise
+// an editor could take over a name under which users on the local network open the circle's web
+// interface.
 func (h *Manager) SiteNameForHost(host string) (name string, ok bool) {
 	s, ok := h.ClaimingSite(host)
 	if !ok || !isWithinDomain(host, h.CircleDomain()) && h.cfg.Certs.CertInfo(host).Expires.IsZero() {
@@ -108,7 +121,7 @@ func (h *Manager) SiteNameForHost(host string) (name string, ok bool) {
 	return s.Name, true
 }
 
-// HasCertificate reports whether this box has a certificate for a site's host name now.
+// HasCertificate reports whether this box currently has a valid certificate for a site's host name.
 func (h *Manager) HasCertificate(host string) bool {
 	if isWithinDomain(host, h.CircleDomain()) {
 		return h.cfg.HasSubdomainCert(host)
@@ -116,7 +129,8 @@ func (h *Manager) HasCertificate(host string) bool {
 	return time.Now().Before(h.cfg.Certs.CertInfo(host).Expires)
 }
 
-// HostsForSite returns the host names at which a site answers by https now, the best first: own domains, then that below the circle's name.
+// HostsForSite returns the host names at which a site is currently reachable over HTTPS, in order
+// of preference: its custom domains, then its subdomain of the circle's domain.
 func (h *Manager) HostsForSite(s site.Site) (list []string) {
 	circleDomain := h.CircleDomain()
 	if t := h.cfg.Domain.LatestReport().Problem; circleDomain == "" || t == domain.ProblemNoHouseReachable || t == domain.ProblemResolvesElsewhere {
@@ -133,7 +147,7 @@ func (h *Manager) HostsForSite(s site.Site) (list []string) {
 	return list
 }
 
-// ServedHosts returns the host names of the sites that this box shows, own domains first.
+// ServedHosts returns the host names of the sites that this box serves, custom domains first.
 func (h *Manager) ServedHosts() []string {
 	circleDomain := h.CircleDomain()
 	all, err := h.cfg.Sites.List()
@@ -151,7 +165,8 @@ func (h *Manager) ServedHosts() []string {
 	return list
 }
 
-// maintainedDomains returns the own domains that are looked after: those of the oldest sites that are in use.
+// maintainedDomains returns the custom domains that are maintained. These are the domains of the
+// active sites, oldest site first, up to MaxCustomDomains.
 func maintainedDomains(all []site.Site, circleDomain string) (list []string) {
 	byAge := func(a, b site.Site) int { return cmp.Or(a.Created.Compare(b.Created), cmp.Compare(a.Name, b.Name)) }
 	for _, s := range slices.SortedFunc(slices.Values(all), byAge) {
@@ -164,14 +179,14 @@ func maintainedDomains(all []site.Site, circleDomain string) (list []string) {
 	return list
 }
 
-// usedNamesVaultKey is the entry of the vault with all names that sites have had, each on a line.
+// usedNamesVaultKey is the vault entry that lists all names that sites have ever had, one per line.
 const usedNamesVaultKey = "own/names"
 
-// WasNameUsed reports whether a site has a name, or ever had it.
+// WasNameUsed reports whether a site has the given name or ever had it.
 func (h *Manager) WasNameUsed(name string) bool {
 	if _, err := h.cfg.Sites.ByName(name); err == nil {
 		return true
 	}
-	usedNames, _ := h.cfg.Vault.Get(usedNamesVaultKey) // where the vault is shut, the circle has no name either
+	usedNames, _ := h.cfg.Vault.Get(usedNamesVaultKey) // if the vault is locked, the circle has no domain either
 	return strings.Contains("\n"+string(usedNames), "\n"+name+"\n")
 }

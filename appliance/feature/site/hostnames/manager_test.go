@@ -28,18 +28,18 @@ const (
 	day                            = 24 * time.Hour
 )
 
-// testEnv is all that Hosts stands on. The test changes it while Run waits.
+// testEnv fakes all dependencies of a Manager. A test changes it while Run is waiting.
 type testEnv struct {
 	*Manager
 	t *testing.T
 
-	mu            sync.Mutex // guards what follows
+	mu            sync.Mutex // guards the fields below
 	sites         []site.Site
 	vaultValues   map[string][]byte
 	certsByDomain map[string]certs.CertInfo
-	domainAddrs   []string // where own does; nil: nowhere
-	dnsDown       bool     // the name servers
-	caRefuses     bool     // the authority
+	domainAddrs   []string // addresses of customDomain; nil if it has none
+	dnsDown       bool     // the DNS servers do not answer
+	caRefuses     bool     // the certificate authority refuses orders
 	era           string
 	orderCount    int
 }
@@ -126,11 +126,12 @@ func newTestEnv(t *testing.T) *testEnv {
 			return certs.Order{Domain: testCircleDomain, KeyGeneration: w.era}, true
 		},
 	})
-	go w.Run(t.Context()) // ends with the test
+	go w.Run(t.Context()) // returns when the test ends
 	return w
 }
 
-// advanceAndCheck changes the world, lets time pass, and looks at the domain and at the number of all orders.
+// advanceAndCheck applies change, lets the duration d pass, and then checks the state of the domain
+// and the total number of orders.
 func (w *testEnv) advanceAndCheck(d time.Duration, change func(), stage Stage, works bool, orders int) {
 	w.t.Helper()
 	w.mu.Lock()
@@ -146,7 +147,8 @@ func (w *testEnv) advanceAndCheck(d time.Duration, change func(), stage Stage, w
 
 func noChange() {}
 
-// Rule: a domain is ordered when all its addresses are ours, renewed in time, and gets new keys after a theft.
+// TestManager_DomainLifecycle checks that a certificate is ordered once all addresses of the domain
+// belong to the circle, that it is renewed in time, and that it gets new keys after a theft.
 func TestManager_DomainLifecycle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestEnv(t)
@@ -174,7 +176,8 @@ func TestManager_DomainLifecycle(t *testing.T) {
 	})
 }
 
-// Rule: an authority that refuses is asked ever more rarely, whatever makers do.
+// TestManager_BacksOffAfterRefusedOrders checks that orders back off after the certificate
+// authority refuses them, whatever the editors do.
 func TestManager_BacksOffAfterRefusedOrders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestEnv(t)
@@ -188,7 +191,8 @@ func TestManager_BacksOffAfterRefusedOrders(t *testing.T) {
 	})
 }
 
-// Rule: a name that a site had is remembered when the site is gone.
+// TestManager_RemembersUsedSiteNames checks that the name of a site is remembered after the site is
+// deleted.
 func TestManager_RemembersUsedSiteNames(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestEnv(t)
@@ -213,7 +217,8 @@ func domainInputCases() map[string]string {
 	}
 }
 
-// Rule: what people type gives the clean domain, or a sentence that names the cause.
+// TestNormalizeDomain_UserInput checks that user input yields either the normalized domain or a
+// message that names the problem.
 func TestNormalizeDomain_UserInput(t *testing.T) {
 	for input, want := range domainInputCases() {
 		got, err := normalizeDomain(input, testCircleDomain)
@@ -244,7 +249,8 @@ func FuzzClean(f *testing.F) {
 	})
 }
 
-// Rule: every state has its sentences in every language, with nothing left to fill in.
+// TestDomainState_TranslatedInEveryLanguage checks that every state has messages in every language,
+// with no placeholder left unfilled.
 func TestDomainState_TranslatedInEveryLanguage(t *testing.T) {
 	states := []DomainState{{Stage: StageCertRefused, IsReachable: true}, {Stage: StageNoAddress, HasProblem: true, RequiredRecord: requiredRecord("eggs.example", testCircleDomain)}}
 	for _, stage := range []Stage{StageNoCircleDomain, StageUnderCircleDomain, StageTooManyDomains, StageNoAddress, StageWrongAddress, StageCircleUnreachable, StageCertPending, StageCertRefused, StageWorking} {

@@ -13,25 +13,27 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-const maxInputBytes = 2048 // bytes
+const maxInputBytes = 2048 // maximum length of user input in bytes
 
-// InvalidDomainError says why what somebody typed can be no domain of a site.
+// InvalidDomainError explains why user input cannot be the domain of a site.
 type InvalidDomainError struct {
-	// MessageKey and About are the sentence, as words.Say takes it.
+	// MessageKey and MessageArgs specify the message, in the form that [i18n.Translator.Translate]
+	// accepts.
 	MessageKey  string
 	MessageArgs []any
 }
 
-// Error is the sentence in English.
+// Error returns the message in English.
 func (r *InvalidDomainError) Error() string { return r.Translate(nil) }
 
-// Translate is the sentence for a person.
+// Translate returns the message in the language of w.
 func (r *InvalidDomainError) Translate(w *i18n.Translator) string {
 	return w.Translate(r.MessageKey, r.MessageArgs...)
 }
 
-// ParseDomain returns the domain that a person means, as site.AddDomain takes it: "https://WWW.Eggs.example/" is
-// www.eggs.example. Its error is a *Refusal.
+// ParseDomain converts user input to a domain in the form that [site.Sites.AddDomain] accepts. For
+// example, "https://WWW.Eggs.example/" yields www.eggs.example. Any error is an
+// [InvalidDomainError].
 func (h *Manager) ParseDomain(input string) (string, error) {
 	circleDomain := h.CircleDomain()
 	name, err := normalizeDomain(input, circleDomain)
@@ -61,7 +63,8 @@ func normalizeDomain(input, circleDomain string) (string, error) {
 	return name, nil
 }
 
-// extractHost takes away what stands around a host in an address, and what came along when it was copied.
+// extractHost strips the parts of a URL that surround the host, and stray characters picked up by
+// copy and paste.
 func extractHost(input string) string {
 	if len(input) > maxInputBytes || !utf8.ValidString(input) {
 		return ""
@@ -80,7 +83,8 @@ func extractHost(input string) string {
 	return strings.TrimSuffix(strings.TrimSuffix(s, ":443"), ":80")
 }
 
-// DisplayDomain is a domain as people write it, with its umlauts.
+// DisplayDomain returns a domain in its Unicode form, with characters such as umlauts instead of
+// Punycode.
 func DisplayDomain(domain string) string {
 	if s, err := idna.Display.ToUnicode(domain); err == nil {
 		return s
@@ -88,7 +92,8 @@ func DisplayDomain(domain string) string {
 	return domain
 }
 
-// splitDomain returns the part of a domain that was bought, and what stands before it; that is empty for a bare one.
+// splitDomain splits a domain into its subdomain and its registered domain. The subdomain is empty
+// for an apex domain.
 func splitDomain(domain string) (subdomain, registered string) {
 	registered, err := publicsuffix.EffectiveTLDPlusOne(domain)
 	if err != nil {

@@ -19,13 +19,14 @@ import (
 )
 
 const (
-	pendingPollInterval = 30 * time.Second // between two looks at a domain that does not work yet
-	orderDelay          = 10 * time.Second // from leading here to the order: relays hear of the name meanwhile
-	debounceDelay       = 2 * time.Second  // news come in them
-	dnsTimeout          = 5 * time.Second  // for a name server
+	pendingPollInterval = 30 * time.Second // between checks of a domain that does not work yet
+	orderDelay          = 10 * time.Second // from resolving here to ordering; relays learn the name meanwhile
+	debounceDelay       = 2 * time.Second  // changes arrive in bursts
+	dnsTimeout          = 5 * time.Second  // for a DNS server to answer
 )
 
-// Run looks after the domains while this box is the one to, until ctx ends.
+// Run maintains the custom domains whenever this box is responsible for them. It runs until ctx is
+// done.
 func (h *Manager) Run(ctx context.Context) error {
 	for {
 		changed, interval := h.cfg.Vault.CircleChanged(), h.cfg.PollInterval
@@ -51,7 +52,7 @@ func (h *Manager) Run(ctx context.Context) error {
 	}
 }
 
-// reconcileAll looks at all domains; settled: all work.
+// reconcileAll checks all custom domains once. allWorking reports whether every domain works.
 func (h *Manager) reconcileAll(ctx context.Context, order certs.Order) (allWorking bool, err error) {
 	all, err := h.cfg.Sites.List()
 	if err != nil {
@@ -69,7 +70,8 @@ func (h *Manager) reconcileAll(ctx context.Context, order certs.Order) (allWorki
 	return allWorking, errors.Join(err, h.pruneUnused(ctx, order, wanted))
 }
 
-// recordUsedNames adds to the names that sites have had. When there is no more room, the oldest go.
+// recordUsedNames adds the current site names to the list of used names. If the list grows too
+// large, the oldest names are dropped.
 func (h *Manager) recordUsedNames(ctx context.Context, all []site.Site) error {
 	raw, err := h.cfg.Vault.Get(usedNamesVaultKey)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -90,7 +92,8 @@ func (h *Manager) recordUsedNames(ctx context.Context, all []site.Site) error {
 	return h.cfg.Vault.Put(ctx, usedNamesVaultKey, []byte(usedNames))
 }
 
-// reconcileDomain looks where a domain leads, and orders its certificate if it needs one and the authority will find us.
+// reconcileDomain checks where a domain resolves to. It orders a certificate if the domain needs
+// one and the certificate authority will be able to reach the circle.
 func (h *Manager) reconcileDomain(ctx context.Context, order certs.Order, circleDomain string) error {
 	d, now := order.Domain, time.Now()
 	f, cert := h.loadStatuses()[d], h.cfg.Certs.CertInfo(d)
@@ -100,7 +103,7 @@ func (h *Manager) reconcileDomain(ctx context.Context, order certs.Order, circle
 		interval = min(interval, pendingPollInterval)
 	}
 	wait := timeFromMillis(f.NextOrderMillis).Sub(now)
-	mayOrder := wait <= 0 || wait > h.maxOrderBackoff() // the clock of who wrote that was wrong
+	mayOrder := wait <= 0 || wait > h.maxOrderBackoff() // a longer wait was stored by a box with a wrong clock
 	if now.Sub(h.lastLookup[d]) < interval && !(f.Stage == StageCertPending && mayOrder && now.Sub(h.lastLookup[d]) >= orderDelay) {
 		return nil
 	}
@@ -109,7 +112,7 @@ func (h *Manager) reconcileDomain(ctx context.Context, order certs.Order, circle
 	case !known:
 		return nil
 	case stage != StageCertPending:
-		if stolen && stage != StageCircleUnreachable { // no new one will take its place
+		if stolen && stage != StageCircleUnreachable { // no new certificate will replace the stolen one
 			return h.cfg.Certs.DeleteCert(ctx, order)
 		}
 		return h.saveStatus(ctx, d, f, stage)
@@ -126,11 +129,12 @@ func (h *Manager) reconcileDomain(ctx context.Context, order certs.Order, circle
 	return h.obtainCertificate(ctx, order, f)
 }
 
-// maxOrderBackoff is a day, as a rule.
+// maxOrderBackoff returns the longest delay between two orders, which is one day by default.
 func (h *Manager) maxOrderBackoff() time.Duration { return 144 * h.cfg.PollInterval }
 
-// obtainCertificate orders. The circle hears of it before, so that no box does so again and again, whatever becomes of this one.
-// After each failure it waits twice as long, 20 minutes at first: Let's Encrypt allows five in an hour.
+// obtainCertificate orders a certificate. It first records the attempt in the vault, so that no box
+// repeats the order endlessly, whatever happens to this box. The delay after a failure starts at 20
+// minutes and doubles each time, because Let's Encrypt allows five failures per hour.
 func (h *Manager) obtainCertificate(ctx context.Context, order certs.Order, f storedStatus) error {
 	f.NextOrderMillis = time.Now().Add(h.cfg.PollInterval / 2).UnixMilli()
 	if err := h.saveStatus(ctx, order.Domain, f, f.Stage); err != nil {
@@ -145,7 +149,9 @@ func (h *Manager) obtainCertificate(ctx context.Context, order certs.Order, f st
 	return errors.Join(err, h.saveStatus(ctx, order.Domain, f, StageCertRefused))
 }
 
-// checkDNS returns Coming if all addresses of a domain are the circle's: an authority may try any. known: the name servers answered.
+// checkDNS returns StageCertPending if all addresses of a domain belong to the circle. All of them
+// must, because a certificate authority may try any one. known reports whether the DNS servers
+// answered.
 func (h *Manager) checkDNS(ctx context.Context, name, circleDomain string) (stage Stage, known bool) {
 	theirs, known := h.resolve(ctx, name)
 	if !known {
@@ -166,6 +172,8 @@ func (h *Manager) checkDNS(ctx context.Context, name, circleDomain string) (stag
 	return StageCertPending, true
 }
 
+// resolve returns the addresses of a name. known is false if the lookup failed for any reason other
+// than that the name does not exist.
 func (h *Manager) resolve(ctx context.Context, name string) (list []netip.Addr, known bool) {
 	ctx, cancel := context.WithTimeout(ctx, dnsTimeout)
 	defer cancel()
@@ -179,7 +187,8 @@ func (h *Manager) resolve(ctx context.Context, name string) (list []netip.Addr, 
 	return list, err == nil
 }
 
-// saveStatus tells all boxes of a finding, if it is news.
+// saveStatus stores the status of a domain with the given stage in the vault, where all boxes can
+// read it. It does nothing if the status is unchanged.
 func (h *Manager) saveStatus(ctx context.Context, name string, f storedStatus, stage Stage) error {
 	if f.Stage != stage {
 		f.Stage, f.Since = stage, time.Now().UnixMilli()
@@ -200,8 +209,9 @@ func (h *Manager) storeStatuses(ctx context.Context, all map[string]storedStatus
 	return h.cfg.Vault.Put(ctx, statusVaultKey, raw)
 }
 
-// pruneUnused forgets domains that no site has. Their certificates and failures stay while they count, and there is
-// room: to take a domain away and enter it again makes no order.
+// pruneUnused forgets the domains that no site uses. Their certificates and failure counts are kept
+// while they are still relevant and within the size limits. Removing a domain and adding it again
+// therefore does not cause a new order.
 func (h *Manager) pruneUnused(ctx context.Context, order certs.Order, wanted []string) (err error) {
 	now, certList := time.Now(), h.cfg.Certs.ListCerts()
 	for i, p := range certList {

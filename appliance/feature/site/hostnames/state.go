@@ -8,31 +8,34 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// Stage is how far an own domain is. The values are stored; the text of each is "hosts.is.STAGE".
+// Stage is the setup stage of a custom domain. The values are stored. The message key of each stage
+// is "hosts.is.STAGE".
 type Stage string
 
-// The stages.
+// The stages of a custom domain.
 const (
-	StageNoCircleDomain    Stage = "no-circle" // the circle has no public name
-	StageUnderCircleDomain Stage = "circles"   // it lies in the circle's name
+	StageNoCircleDomain    Stage = "no-circle" // the circle has no public domain
+	StageUnderCircleDomain Stage = "circles"   // the domain is under the circle's domain
+	// StageTooManyDomains means that the circle already has MaxCustomDomains other domains.
 	StageTooManyDomains    Stage = "many"
-	StageNoAddress         Stage = "nowhere"   // it has no address
-	StageWrongAddress      Stage = "elsewhere" // it has one that is not the circle's
-	StageCircleUnreachable Stage = "unreached" // the circle's name leads to no house
-	StageCertPending       Stage = "coming"    // the certificate is on its way
-	StageCertRefused       Stage = "refused"   // the authority gave none
+	StageNoAddress         Stage = "nowhere"   // the domain has no address
+	StageWrongAddress      Stage = "elsewhere" // one of its addresses is not the circle's
+	StageCircleUnreachable Stage = "unreached" // the circle's domain reaches no house
+	StageCertPending       Stage = "coming"    // the certificate is being obtained
+	StageCertRefused       Stage = "refused"   // the certificate authority refused the order
 	StageWorking           Stage = "works"
 )
 
-// statusVaultKey is the entry of the vault with what was found last of each domain.
+// statusVaultKey is the vault entry that holds the latest status of each domain.
 const statusVaultKey = "own/states"
 
-// storedStatus is what the box that looks after the domains knows of one.
+// storedStatus is the stored status of a custom domain. It is written by the box that maintains the
+// domains.
 type storedStatus struct {
 	Stage           Stage `json:"stage"`
-	Since           int64 `json:"since"`           // Unix milliseconds
-	FailedOrders    int   `json:"fails,omitempty"` // orders in a row
-	NextOrderMillis int64 `json:"next,omitempty"`  // Unix milliseconds; no order before
+	Since           int64 `json:"since"`           // start of the stage, in Unix milliseconds
+	FailedOrders    int   `json:"fails,omitempty"` // consecutive failed orders
+	NextOrderMillis int64 `json:"next,omitempty"`  // earliest time of the next order, in Unix milliseconds
 }
 
 func (h *Manager) loadStatuses() map[string]storedStatus {
@@ -43,27 +46,30 @@ func (h *Manager) loadStatuses() map[string]storedStatus {
 	return all
 }
 
-// DomainState is what makers are told of an own domain.
+// DomainState is the state of a custom domain as it is shown to the editors of a site.
 type DomainState struct {
 	Domain string
 	Stage  Stage
-	// IsReachable says that visitors reach the site by it now. Trouble says that something is wrong that was not, or that waiting does not mend.
+	// IsReachable reports that visitors can currently reach the site at the domain. HasProblem
+	// reports that something that used to work is broken, or that waiting will not fix the problem.
 	IsReachable, HasProblem bool
-	// Since is when the stage began, and Next when the authority is asked again; each may be zero.
+	// Since is when the stage began, and NextOrder is when the certificate authority will be asked
+	// again. Either may be zero.
 	Since, NextOrder time.Time
-	// RequiredRecord is what to enter where the domain was bought; zero when there is nothing to enter.
+	// RequiredRecord is the DNS record to create at the domain's registrar. It is zero if no record
+	// has to be created.
 	RequiredRecord DNSRecord
 }
 
-// DNSRecord is a line in the settings of a domain.
+// DNSRecord is a DNS record in the settings of a domain.
 type DNSRecord struct {
-	Zone  string // what was bought: eggs.example
-	Name  string // www; "@" for the bare domain
-	Type  string // CNAME; ALIAS for the bare domain, which can have none
-	Value string // the circle's name
+	Zone  string // the registered domain, such as eggs.example
+	Name  string // such as www; "@" for the apex domain
+	Type  string // CNAME, or ALIAS for the apex domain, which cannot have a CNAME
+	Value string // the circle's domain
 }
 
-// DomainState tells of a domain that a site has.
+// DomainState returns the state of a site's custom domain.
 func (h *Manager) DomainState(domain string) DomainState {
 	circleDomain, cert := h.CircleDomain(), h.cfg.Certs.CertInfo(domain)
 	f, known := h.loadStatuses()[domain]
@@ -91,9 +97,10 @@ func (h *Manager) DomainState(domain string) DomainState {
 	return s
 }
 
-// isOverDomainLimit reports whether the circle has as many domains as are looked after, and this is none of them.
+// isOverDomainLimit reports whether the circle already maintains the maximum number of domains and
+// domain is not among them.
 func (h *Manager) isOverDomainLimit(domain, circleDomain string) bool {
-	all, _ := h.cfg.Sites.List() // then nothing is known to be
+	all, _ := h.cfg.Sites.List() // on error, no domain is known to be over the limit
 	maintained := maintainedDomains(all, circleDomain)
 	return len(maintained) == MaxCustomDomains && !slices.Contains(maintained, domain)
 }
@@ -113,7 +120,8 @@ func requiredRecord(domain, circleDomain string) DNSRecord {
 	return DNSRecord{registered, subdomain, "CNAME", circleDomain}
 }
 
-// Translate returns the state in sentences: how it stands, and what to do, which may be nothing. Times are told in the zone of now.
+// Translate returns two messages for the user: the state of the domain, and the action to take,
+// which may be empty. Times are shown in the time zone of now.
 func (s DomainState) Translate(w *i18n.Translator, now time.Time) (what, do string) {
 	key, r := "hosts.is."+string(s.Stage), s.RequiredRecord
 	args := []any{

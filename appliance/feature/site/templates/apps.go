@@ -1,7 +1,7 @@
 package templates
 
 import (
-	_ "embed" // for what apps have in common
+	_ "embed" // for the files that all app starters share
 	"testing/fstest"
 )
 
@@ -11,7 +11,8 @@ var sharedAppScript string
 //go:embed shared.css
 var sharedAppCSS string
 
-// addSharedAppFiles gives a starter that is an app what all of them have in common.
+// addSharedAppFiles adds the common script and stylesheet to a starter if it is an app, that is, if
+// it has a manifest.toml.
 func addSharedAppFiles(files fstest.MapFS) {
 	if manifest := files["manifest.toml"]; manifest != nil {
 		files["shared.js"] = &fstest.MapFile{Data: []byte(sharedAppScript), ModTime: manifest.ModTime}
@@ -19,7 +20,7 @@ func addSharedAppFiles(files fstest.MapFS) {
 	}
 }
 
-// appStarters are the starters in which visitors share something.
+// appStarters returns the starters in which visitors share data with each other.
 func appStarters() []Starter {
 	return []Starter{
 		{"shopping", "starter.shopping", "starter.shopping.about"},

@@ -1,6 +1,6 @@
 package templates
 
-// markdownStarters are the starters that are written in Markdown.
+// markdownStarters returns the starters that are written in Markdown.
 func markdownStarters() []Starter {
 	return []Starter{
 		{"page", "starter.page", "starter.page.about"},

@@ -1,9 +1,11 @@
-// Package templates is what a new site may begin with, and the one style of all of it.
+// Package templates provides the starter templates from which a new site can be created, and the
+// stylesheet that they all use.
 //
-// A starter is a folder here. What lies in its folder en or de is there in that language alone. In
-// Markdown, HTML and TOML, {{title}} stands for the title of the site, and {{lang}} for the language's
-// code; {{today}} and {{yesterday}} in a name stand for those dates. One with an index.html gets a
-// copy of the style as style.css, so that it opens anywhere.
+// Each starter is a folder in this package. The files in its subfolders en and de are used only for
+// that language. In Markdown, HTML and TOML files, {{title}} is replaced by the title of the site
+// and {{lang}} by the language code. In file names, {{today}} and {{yesterday}} are replaced by
+// those dates. A starter that has an index.html gets a copy of the stylesheet as style.css, so that
+// it can be opened anywhere.
 package templates
 
 import (
@@ -26,23 +28,26 @@ var starterFS embed.FS
 //go:embed style.css
 var defaultCSS string
 
-// DefaultStylesheet returns the stylesheet of the starters, and of every site that has none.
+// DefaultStylesheet returns the stylesheet of the starters. It also applies to every site that has
+// no stylesheet of its own.
 func DefaultStylesheet() string { return defaultCSS }
 
-// Starter is one beginning of a site.
+// Starter describes a template from which a new site can be created.
 type Starter struct {
-	// ID is the name of its folder.
+	// ID is the name of the starter's folder.
 	ID string
-	// TitleKey and About are keys of words: what it is called, and a line about it.
+	// TitleKey and DescriptionKey are the message keys of the starter's name and of its one-line
+	// description.
 	TitleKey, DescriptionKey string
 }
 
-// Starters returns the starters in the order in which they are offered.
+// Starters returns the starters in the order in which they are offered to users.
 func Starters() []Starter {
 	return slices.Concat(markdownStarters(), appStarters(), []Starter{{"empty", "starter.empty", "starter.empty.about"}})
 }
 
-// RenderFiles returns the files of a starter for a site of a title; fs.ErrNotExist for an id that All has not.
+// RenderFiles returns the files of a starter, filled in for a site with the given title. It returns
+// [fs.ErrNotExist] if id is not the ID of a starter in [Starters].
 func RenderFiles(id, title string, w *i18n.Translator) (fs.FS, error) {
 	if !slices.ContainsFunc(Starters(), func(s Starter) bool { return s.ID == id }) {
 		return nil, fmt.Errorf("starter %q: %w", id, fs.ErrNotExist)
@@ -77,7 +82,8 @@ func RenderFiles(id, title string, w *i18n.Translator) (fs.FS, error) {
 	return files, nil
 }
 
-// fillPlaceholders puts the title into a file, so that it reads there as it was typed.
+// fillPlaceholders substitutes the title and the language in a file. It escapes the title for the
+// file's format, so that the title appears as the user typed it.
 func fillPlaceholders(name string, b []byte, title, lang string) []byte {
 	title = strings.Join(strings.Fields(title), " ")
 	switch path.Ext(name) {
@@ -93,7 +99,8 @@ func fillPlaceholders(name string, b []byte, title, lang string) []byte {
 	return []byte(strings.NewReplacer("{{title}}", title, "{{lang}}", lang).Replace(string(b)))
 }
 
-// escapeMarkdown escapes what would mean something within a line, and no more: people edit the result.
+// escapeMarkdown escapes the characters that have an inline meaning in Markdown. It escapes nothing
+// else, because users edit the result.
 func escapeMarkdown(text string) string {
 	var b strings.Builder
 	for i, r := range text {

@@ -13,7 +13,8 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// Rule: in every language a starter has a first page, no hole that is left, and asks nobody else for anything.
+// TestRenderFiles_FillsEveryStarter checks that in every language each starter has an index page,
+// has no unfilled placeholder, and loads nothing from other hosts.
 func TestRenderFiles_FillsEveryStarter(t *testing.T) {
 	const title = `"Zoë" <script>\ & Co`
 	forbidden := regexp.MustCompile(`\{\{\w+\}\}|Zoë" <script>|(src="|url\(|@import |\]\()"?(https?:)?//`)
@@ -27,7 +28,7 @@ func TestRenderFiles_FillsEveryStarter(t *testing.T) {
 				t.Errorf("%s, %s: first pages %q", s.ID, w.Lang(), indexPages)
 			}
 			fs.WalkDir(files, ".", func(name string, _ fs.DirEntry, _ error) error {
-				b, _ := fs.ReadFile(files, name) // a folder has no text
+				b, _ := fs.ReadFile(files, name) // reading a folder fails and leaves b empty
 				if path.Ext(name) == ".toml" {
 					var manifest struct{ Name string }
 					if err := toml.Unmarshal(b, &manifest); err != nil || manifest.Name != title {

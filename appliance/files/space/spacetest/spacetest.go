@@ -1,5 +1,9 @@
-// Package spacetest is a space in memory for the tests of the doors: the real
-// catalog, manifests and chunks of one box, without other boxes and without raft.
+// Package spacetest provides an in-memory space for the tests of frontends. A space is a tree of
+// files.
+//
+// The store uses the real implementations of the catalog (the index of names and versions), of
+// manifests and of chunks (the pieces of file content). It behaves like a single box, without peers
+// and without Raft.
 package spacetest
 
 import (
@@ -19,22 +23,25 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// HouseName is the name of the house that the store stands in.
+// HouseName is the name of the house in which the store claims to be.
 const HouseName = "Oak Street"
 
-// BoxID is the name of its box.
+// BoxID is the ID of the box that the store simulates.
 const BoxID ident.BoxID = "12D3KooWtest"
 
-// Store is a space.Store. Set Houses and Level before it is used, or between requests.
+// Store is an in-memory [space.Store]. Set DurableCopies and Level before the store is used, or
+// between requests.
 type Store struct {
-	// DurableCopies is in how many houses a write is kept; New sets 1.
+	// DurableCopies is the number of houses in which each write is reported to be durable. New sets
+	// it to 1.
 	DurableCopies int
-	// Level is that of the circle; New sets the newest. The first write at it switches the space.
+	// Level is the format level of the circle. New sets it to the latest level. The first write at
+	// a new level converts the space to that level.
 	Level uint64
 
 	chunks *chunk.Store
 
-	mu                sync.Mutex // guards what follows
+	mu                sync.Mutex // guards the fields below
 	catalogState      *kv.Layer
 	appliedIndex      uint64
 	clockOffset       time.Duration
@@ -46,7 +53,7 @@ type Store struct {
 
 var _ space.Store = (*Store)(nil)
 
-// New returns an empty space; its chunks are in a directory of the test.
+// New returns an empty space. Its chunks are stored in a temporary directory of the test.
 func New(t testing.TB) *Store {
 	t.Helper()
 	chunks, err := chunk.Open(chunk.Config{FS: vfs.OS{}, Dir: t.TempDir()})
@@ -61,7 +68,8 @@ func New(t testing.TB) *Store {
 	return &Store{DurableCopies: 1, Level: catalog.Level, chunks: chunks, catalogState: kv.NewLayer(kv.EmptyReader{}), changeSignal: make(chan struct{})}
 }
 
-// Now is the store's clock: the wall's, and what Advance added.
+// Now returns the store's time, which is the wall clock time plus all durations passed to
+// [Store.AdvanceClock].
 func (s *Store) Now() time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -70,28 +78,29 @@ func (s *Store) Now() time.Time {
 
 func (s *Store) now() time.Time { return time.Now().Add(s.clockOffset) }
 
-// AdvanceClock moves the store's clock.
+// AdvanceClock moves the store's clock forward by d.
 func (s *Store) AdvanceClock(d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.clockOffset += d
 }
 
-// MakeChunksUnavailable makes every chunk unreachable.
+// MakeChunksUnavailable makes reads of every chunk fail, as if no reachable box had the chunks.
 func (s *Store) MakeChunksUnavailable() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.chunksUnavailable = true
 }
 
-// InjectError makes every upload and write from now on fail with err; nil ends that.
+// InjectError makes all later uploads and writes fail with err. A nil err restores normal
+// operation.
 func (s *Store) InjectError(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.injectedErr = err
 }
 
-// UploadCount counts the contents that were uploaded.
+// UploadCount returns the number of uploads that have been started.
 func (s *Store) UploadCount() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -104,13 +113,13 @@ func (s *Store) withView(fn func(catalog.View)) {
 	fn(catalog.View{Reader: s.catalogState})
 }
 
-// Stat implements space.Store.
+// Stat implements [space.Store].
 func (s *Store) Stat(_ context.Context, path string) (e catalog.Entry, err error) {
 	s.withView(func(v catalog.View) { e, err = v.Stat(path) })
 	return e, err
 }
 
-// List implements space.Store.
+// List implements [space.Store].
 func (s *Store) List(_ context.Context, path, from string, limit int) (entries []catalog.Entry, err error) {
 	s.withView(func(v catalog.View) {
 		var dir catalog.Entry
@@ -126,7 +135,7 @@ func (s *Store) List(_ context.Context, path, from string, limit int) (entries [
 	return entries, err
 }
 
-// LookupName implements space.Store.
+// LookupName implements [space.Store].
 func (s *Store) LookupName(ctx context.Context, dir, name string) (named *catalog.Entry, err error) {
 	parent, err := s.Stat(ctx, dir)
 	if err != nil {
@@ -140,19 +149,19 @@ func (s *Store) LookupName(ctx context.Context, dir, name string) (named *catalo
 	return named, nil
 }
 
-// Rules implements space.Store.
+// Rules implements [space.Store].
 func (s *Store) Rules(context.Context) (rules catalog.FormatState, err error) {
 	s.withView(func(v catalog.View) { rules = v.FormatState() })
 	return rules, nil
 }
 
-// Search implements space.Store.
+// Search implements [space.Store].
 func (s *Store) Search(_ context.Context, text string, limit int) (found []catalog.SearchResult, more bool, err error) {
 	s.withView(func(v catalog.View) { found = v.Search(text, limit) })
 	return found, len(found) >= limit, nil
 }
 
-// Find implements space.Store.
+// Find implements [space.Store].
 func (s *Store) Find(ctx context.Context, path string, q catalog.Query, limit int) (found []catalog.SearchResult, more bool, err error) {
 	dir, err := s.Stat(ctx, path)
 	if err == nil {
@@ -161,7 +170,7 @@ func (s *Store) Find(ctx context.Context, path string, q catalog.Query, limit in
 	return found, len(found) >= limit, err
 }
 
-// Locate implements space.Store.
+// Locate implements [space.Store].
 func (s *Store) Locate(_ context.Context, prefix []byte) (found catalog.SearchResult, err error) {
 	var ok bool
 	if s.withView(func(v catalog.View) { found, ok = v.FindByIDPrefix(prefix) }); !ok {
@@ -170,7 +179,7 @@ func (s *Store) Locate(_ context.Context, prefix []byte) (found catalog.SearchRe
 	return found, err
 }
 
-// Size implements space.Store.
+// Size implements [space.Store].
 func (s *Store) Size(ctx context.Context, path string) (int64, error) {
 	e, err := s.Stat(ctx, path)
 	if err != nil || !e.IsDir {
@@ -184,14 +193,14 @@ func (s *Store) Size(ctx context.Context, path string) (int64, error) {
 	return size, err
 }
 
-// Locks implements space.Store.
+// Locks implements [space.Store].
 func (s *Store) Locks(context.Context) (locks []catalog.Lock, err error) {
 	now := s.Now().UnixMilli()
 	s.withView(func(v catalog.View) { locks = v.Locks(catalog.Clock{Time: now, Date: now}) })
 	return locks, nil
 }
 
-// Versions implements space.Store.
+// Versions implements [space.Store].
 func (s *Store) Versions(_ context.Context, path string) (versions []catalog.Version, err error) {
 	s.withView(func(v catalog.View) {
 		var e catalog.Entry
@@ -202,19 +211,20 @@ func (s *Store) Versions(_ context.Context, path string) (versions []catalog.Ver
 	return versions, err
 }
 
-// ListTrash implements space.Store.
+// ListTrash implements [space.Store].
 func (s *Store) ListTrash(_ context.Context, from string, limit int) (removed []catalog.TrashEntry, err error) {
 	s.withView(func(v catalog.View) { removed = v.ListTrash(from, limit) })
 	return removed, nil
 }
 
-// PurgeCandidates returns the removed files that a full disk would take first.
+// PurgeCandidates returns up to limit files from the trash, in the order in which a box with a full
+// disk would purge them.
 func (s *Store) PurgeCandidates(limit int) (pieces []catalog.TrashFile) {
 	s.withView(func(v catalog.View) { pieces = v.TrashFiles(limit) })
 	return pieces
 }
 
-// Upload implements space.Store.
+// Upload implements [space.Store].
 func (s *Store) Upload(ctx context.Context, r io.Reader) (manifest.Content, error) {
 	s.mu.Lock()
 	s.uploadCount++
@@ -226,7 +236,7 @@ func (s *Store) Upload(ctx context.Context, r io.Reader) (manifest.Content, erro
 	return manifest.Build(ctx, r, func(_ context.Context, b []byte) (chunk.Hash, error) { return s.chunks.Put(b) })
 }
 
-// Open implements space.Store.
+// Open implements [space.Store].
 func (s *Store) Open(ctx context.Context, c manifest.Content) *manifest.Reader {
 	return manifest.Open(ctx, c, func(_ context.Context, h chunk.Hash) ([]byte, error) {
 		s.mu.Lock()
@@ -239,14 +249,15 @@ func (s *Store) Open(ctx context.Context, c manifest.Content) *manifest.Reader {
 	})
 }
 
-// StartsLocally implements space.Store.
+// StartsLocally implements [space.Store].
 func (s *Store) StartsLocally(c manifest.Content) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return !s.chunksUnavailable || len(c.Chunks) == 0
 }
 
-// Write implements space.Store: the write is encoded, decoded and applied as on every box.
+// Write implements [space.Store]. The write is encoded, decoded and applied as it would be on a
+// real box.
 func (s *Store) Write(_ context.Context, author ident.AccountID, op catalog.Op, minCopies int) (catalog.Outcome, int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -283,7 +294,7 @@ func (s *Store) applyWrite(w catalog.Write) (catalog.Outcome, error) {
 	return out, nil
 }
 
-// Changed implements space.Store.
+// Changed implements [space.Store].
 func (s *Store) Changed() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()

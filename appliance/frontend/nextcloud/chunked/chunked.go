@@ -1,7 +1,9 @@
-// Package chunked lets a file arrive in numbered parts, as the apps send large ones. Each part goes straight into the
-// store, so the other houses get the bytes while the phone still sends; the end only gives them a name.
+// Package chunked receives a file in numbered parts, which is how the Nextcloud apps upload large
+// files. Each part goes straight into the store, so the other houses replicate the bytes while the
+// phone is still sending. Finishing the upload only gives the bytes a name.
 //
-// Parts belong to one box, and to its memory: where an app finds none, it begins anew.
+// The state of an upload exists only in the memory of one box. An app that finds no parts starts
+// the upload again.
 package chunked
 
 import (
@@ -18,26 +20,27 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// Limits of what is remembered.
+// Limits on the upload state that is kept in memory.
 const (
-	maxUploadsPerUser = 64      // of one person: the one that was begun first is forgotten
-	maxPartsPerUpload = 100_000 // of one file: 1 TB in the smallest parts that an app sends
+	maxUploadsPerUser = 64      // beyond it, the oldest upload is discarded
+	maxPartsPerUpload = 100_000 // 1 TB with the smallest parts that an app sends
 )
 
-// Registry are those that are on their way to a box. They are safe for concurrent use.
+// Registry tracks the chunked uploads that are in progress at a box. It is safe for concurrent use.
 type Registry struct {
 	uploads *upload.Manager
 
-	mu      sync.Mutex // guards of
+	mu      sync.Mutex // guards byOwner
 	byOwner map[ident.AccountID][]*Upload
 }
 
-// New returns no files; their bytes go through uploads.
+// New returns an empty Registry whose uploads store their bytes through uploads.
 func New(uploads *upload.Manager) *Registry {
 	return &Registry{uploads: uploads, byOwner: map[ident.AccountID][]*Upload{}}
 }
 
-// Find returns the file that an app calls id, space.ErrNotFound when there is none.
+// Find returns the owner's upload with the given client ID, or [space.ErrNotFound] if there is
+// none.
 func (fs *Registry) Find(owner ident.AccountID, id string) (*Upload, error) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -53,7 +56,7 @@ func (fs *Registry) findLocked(owner ident.AccountID, id string) (*Upload, error
 	return nil, space.ErrNotFound
 }
 
-// Begin begins a file, unless it is begun: then its parts stay.
+// Begin starts an upload into the given space. If the upload already exists, it keeps its parts.
 func (fs *Registry) Begin(ctx context.Context, to *space.FS, id string) error {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -68,10 +71,10 @@ func (fs *Registry) Begin(ctx context.Context, to *space.FS, id string) error {
 		}
 	}
 	if len(active) >= maxUploadsPerUser {
-		go active[0].Discard() // ends when the store has noticed
+		go active[0].Discard() // returns once the store has stopped
 		active = active[1:]
 	}
-	uploadCtx := context.WithoutCancel(ctx) // until the file is forgotten
+	uploadCtx := context.WithoutCancel(ctx) // lasts until the upload is discarded
 	uploadID, _, err := fs.uploads.Begin(uploadCtx, upload.FileSpec{Owner: owner, Size: upload.UnknownSize, Key: id}, unnamedStore{to})
 	if err != nil {
 		return mapUploadError(err)
@@ -80,15 +83,16 @@ func (fs *Registry) Begin(ctx context.Context, to *space.FS, id string) error {
 	return nil
 }
 
-// unnamedStore is the store of a file that gets its name from End.
+// unnamedStore is the store of an upload that is named later, by Upload.Finish.
 type unnamedStore struct{ *space.FS }
 
-// CreateFile is not called for a file without a size.
+// CreateFile is never called, because the upload has no size.
 func (unnamedStore) CreateFile(context.Context, manifest.Content) (space.WriteResult, error) {
 	return space.WriteResult{}, space.ErrUploadPartsMismatch
 }
 
-// mapUploadError gives an error of package upload the meaning that the doors know.
+// mapUploadError converts an error of package upload into the error of package space that the
+// frontends understand.
 func mapUploadError(err error) error {
 	switch {
 	case errors.Is(err, upload.ErrUnknownUpload):
@@ -101,16 +105,16 @@ func mapUploadError(err error) error {
 	return err
 }
 
-// Body is the bytes of a part.
+// Body is the content of a part.
 type Body struct {
 	io.Reader
-	// Interrupt makes a Read that waits return an error.
+	// Interrupt makes a blocked Read return an error.
 	Interrupt func()
 }
 
-// RequestBody returns that of a request.
+// RequestBody returns the body of an HTTP request as a Body.
 func RequestBody(w http.ResponseWriter, r *http.Request) Body {
 	return Body{r.Body, func() {
-		_ = http.NewResponseController(w).SetReadDeadline(time.Unix(1, 0)) // where that cannot be, the read ends by itself
+		_ = http.NewResponseController(w).SetReadDeadline(time.Unix(1, 0)) // if unsupported, the read ends by itself
 	}}
 }

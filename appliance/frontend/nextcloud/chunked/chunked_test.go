@@ -39,7 +39,7 @@ func (w testEnv) beginUpload(id string) *chunked.Upload {
 	return f
 }
 
-// putPart sends a part; one that ends in "…" breaks off there.
+// putPart sends a part. If text ends in "…", the connection breaks at that point.
 func (w testEnv) putPart(f *chunked.Upload, name, text string) error {
 	text, broken := strings.CutSuffix(text, "…")
 	body := io.Reader(strings.NewReader(text))
@@ -62,12 +62,12 @@ func TestUpload_EnforcesPartOrder(t *testing.T) {
 	for sent, want := range map[string]string{
 		"0:ab 1:cd 2:e":                      "abcde",
 		"1:ab 2:cd":                          "abcd",
-		"0:abc 3:def 6:g":                    "abcdefg", // by offsets
+		"0:abc 3:def 6:g":                    "abcdefg", // numbered by offset
 		"000-002:abc 003-004:de":             "abcde",
-		"1:ab 2:cd 2:cd 1:ab 3:e":            "abcde", // answers were lost
+		"1:ab 2:cd 2:cd 1:ab 3:e":            "abcde", // responses were lost
 		"1:ab 2:cde… 2:c… 2:cdef":            "abcdef",
 		"1:ab 2:cdefg… 2:cd 3:ef 4:gh":       "abcdefgh",
-		"2:ab":                               "", // the box has lost the first
+		"2:ab":                               "", // the box has lost the first part
 		"1:ab 4:cd":                          "",
 		"1:ab 1:xy":                          "",
 		"1:ab 2:cd… 2:xyz":                   "",
@@ -110,7 +110,7 @@ func TestUpload_SurvivesRandomDisconnects(t *testing.T) {
 			if w.putPart(f, strconv.Itoa(len(f.Parts())+1), part) == nil {
 				at += len(part)
 			}
-			if random.IntN(5) == 0 && at < len(text) { // the store gives way in between
+			if random.IntN(5) == 0 && at < len(text) { // a failed Finish in between flushes the store
 				_ = f.Finish(t.Context(), -1, func(manifest.Content) error { return space.ErrLocked })
 			}
 		}
@@ -120,7 +120,8 @@ func TestUpload_SurvivesRandomDisconnects(t *testing.T) {
 	}
 }
 
-// A phone that has changed its network sends the part again while the box still waits for the rest of it.
+// A phone that has changed networks sends a part again while the box is still waiting for the rest
+// of the first attempt.
 func TestUpload_NewPartInterruptsStalledPart(t *testing.T) {
 	w := newTestEnv(t)
 	f := w.beginUpload("film")

@@ -16,21 +16,21 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// Upload is one on its way.
+// Upload is a chunked upload of one file that is in progress.
 type Upload struct {
 	uploads            *upload.Manager
 	owner              ident.AccountID
-	clientID, uploadID string // as the app calls it, and as uploads does
+	clientID, uploadID string // the IDs that the app and package upload use for it
 
-	writeLock chan struct{} // held while a part arrives, and while the file ends; guards have
-	stored    position      // how far the store is: behind the whole parts may be some of one that broke off
+	writeLock chan struct{} // lock held while receiving a part or finishing; guards stored
+	stored    position      // end of the stored bytes; may include an interrupted part
 
-	mu               sync.Mutex // guards what follows
+	mu               sync.Mutex // guards the fields below
 	completeParts    []Part
-	interruptCurrent func() // breaks the part off that has the turn
+	interruptCurrent func() // interrupts the part that holds the lock
 }
 
-// Part is one that has come whole.
+// Part is a part of an upload that has been received completely.
 type Part struct {
 	Name string
 	Size int64
@@ -39,36 +39,40 @@ type Part struct {
 	end    position
 }
 
-// position is an offset in the file, with a checksum of all before it: bytes that come again are compared by it.
+// position is an offset in the file, together with the checksum of all bytes before it. The
+// checksum is used to verify bytes that are sent again.
 type position struct {
 	offset   int64
 	checksum uint32
 }
 
-// Write adds bytes.
+// Write advances the position over b.
 func (p *position) Write(b []byte) (int, error) {
 	p.offset, p.checksum = p.offset+int64(len(b)), crc32.Update(p.checksum, crc32.IEEETable, b)
 	return len(b), nil
 }
 
+// isActive reports whether the underlying upload still exists and has not failed.
 func (f *Upload) isActive() bool {
 	_, err := f.uploads.Progress(f.owner, f.uploadID)
 	return err == nil
 }
 
-// Discard gives the file up.
+// Discard ends the upload and discards its parts.
 func (f *Upload) Discard() {
-	_ = f.uploads.Abort(f.owner, f.uploadID) // it may be forgotten already
+	_ = f.uploads.Abort(f.owner, f.uploadID) // it may have been stopped already
 }
 
-// Parts returns those that have come whole, in order.
+// Parts returns the completely received parts, in order.
 func (f *Upload) Parts() []Part {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return slices.Clone(f.completeParts)
 }
 
-// acquireLock waits for the turn. An app sends one part at a time: whoever has the turn has lost the line, and not noticed.
+// acquireLock interrupts the part that is being received, if any, and waits for the lock. An app
+// sends one part at a time, so the current lock holder has lost its connection without noticing.
+// The next caller will call interrupt in turn.
 func (f *Upload) acquireLock(ctx context.Context, interrupt func()) (release func(), err error) {
 	f.mu.Lock()
 	if f.interruptCurrent != nil {
@@ -89,8 +93,11 @@ func (f *Upload) acquireLock(ctx context.Context, interrupt func()) (release fun
 	return func() { setInterrupt(nil); <-f.writeLock }, nil
 }
 
-// Put takes a part: the next one, or one that has come before. After one that broke off, the next may have another size.
-// A part out of order, or with other bytes than before, is space.ErrUploadPartsMismatch, and the file is forgotten.
+// Put receives a part, which must be the next part or a repetition of an earlier one. After an
+// interrupted part, the next attempt may have a different size.
+//
+// If a part is out of order, or its bytes differ from those sent before, Put discards the upload
+// and returns [space.ErrUploadPartsMismatch].
 func (f *Upload) Put(ctx context.Context, name string, body Body) error {
 	release, err := f.acquireLock(ctx, body.Interrupt)
 	if err != nil {
@@ -104,19 +111,19 @@ func (f *Upload) Put(ctx context.Context, name string, body Body) error {
 }
 
 func (f *Upload) receivePart(ctx context.Context, name string, body io.Reader) error {
-	digits, _, _ := strings.Cut(name, "-") // some write the first and the last byte
+	digits, _, _ := strings.Cut(name, "-") // some apps name a part by its first and last byte
 	number, err := strconv.ParseInt(digits, 10, 64)
 	if err != nil {
 		return space.ErrUploadPartsMismatch
 	}
-	var last Part // the first is number 0 or 1
+	var last Part // the first part has number 0 or 1
 	for _, p := range f.completeParts {
 		if p.number == number {
 			return verifyRepeatedPart(last.end, p.end, body)
 		}
 		last = p
 	}
-	if number != last.number+1 && number != last.end.offset || len(f.completeParts) == maxPartsPerUpload { // counted, or by their offsets
+	if number != last.number+1 && number != last.end.offset || len(f.completeParts) == maxPartsPerUpload { // parts are numbered in sequence or by offset
 		return space.ErrUploadPartsMismatch
 	}
 	end, err := f.storePart(ctx, last.end, body)
@@ -129,7 +136,8 @@ func (f *Upload) receivePart(ctx context.Context, name string, body io.Reader) e
 	return nil
 }
 
-// verifyRepeatedPart reads a part whose answer did not reach the app.
+// verifyRepeatedPart checks that a repeated part has the same bytes as before. An app repeats a
+// part if the response did not reach it.
 func verifyRepeatedPart(from, end position, body io.Reader) error {
 	if _, err := io.Copy(&from, body); err != nil {
 		return errors.Join(space.ErrUploadTruncated, err)
@@ -140,10 +148,11 @@ func verifyRepeatedPart(from, end position, body io.Reader) error {
 	return nil
 }
 
-// storePart passes over what the store has of a part, hands it the rest, and returns where the part ends.
+// storePart verifies and skips the bytes of a part that are already stored, and stores the rest. It
+// returns the end position of the part.
 func (f *Upload) storePart(ctx context.Context, from position, body io.Reader) (position, error) {
 	switch _, err := io.CopyN(&from, body, f.stored.offset-from.offset); {
-	case err == io.EOF: // the next part has the rest of it
+	case err == io.EOF: // the next part repeats the remaining stored bytes
 		return from, nil
 	case err != nil:
 		return from, errors.Join(space.ErrUploadTruncated, err)
@@ -151,14 +160,15 @@ func (f *Upload) storePart(ctx context.Context, from position, body io.Reader) (
 		return from, space.ErrUploadPartsMismatch
 	}
 	state, err := f.uploads.WritePiece(ctx, f.owner, f.uploadID, f.stored.offset, io.TeeReader(body, &f.stored))
-	if state.Offset != f.stored.offset { // the store has lost what it had, or failed
+	if state.Offset != f.stored.offset { // the store has lost its bytes, or has failed
 		f.Discard()
 	}
 	return f.stored, mapUploadError(err)
 }
 
-// Finish has name give the whole parts their place, and then forgets the file. A size that is not negative
-// is what they must add up to; else space.ErrUploadPartsMismatch.
+// Finish calls commit to store the received parts as a named file, and then discards the upload. If
+// size is not negative, the parts must add up to it. Otherwise the error is
+// [space.ErrUploadPartsMismatch].
 func (f *Upload) Finish(ctx context.Context, size int64, commit func(manifest.Content) error) error {
 	release, err := f.acquireLock(ctx, nil)
 	if err != nil {
@@ -178,7 +188,7 @@ func (f *Upload) Finish(ctx context.Context, size int64, commit func(manifest.Co
 	}
 	if err == nil {
 		if err := commit(c); err != nil {
-			return err // the app may try another name
+			return err // the app may retry with another name
 		}
 	}
 	f.Discard()

@@ -8,15 +8,17 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// HeartStore is the hearts of one person in one album. The apps call them favourites, and take them for a property of the file.
+// HeartStore gives access to the hearts (likes) of one user in one album. The apps call them
+// favourites and treat them as a property of the file.
 type HeartStore interface {
-	// HeartedFiles returns what has one.
+	// HeartedFiles returns the set of files to which the user has given a heart.
 	HeartedFiles(ctx context.Context) (map[catalog.NodeID]bool, error)
-	// SetHeart gives one to what has a path, or takes it back.
+	// SetHeart sets or removes the user's heart on the file at path.
 	SetHeart(ctx context.Context, path string, heart bool) error
 }
 
-// WithFavourite returns a file of an album with a star if it has the person's heart, and else without.
+// WithFavourite returns a copy of info whose favourite property is set if, and only if, the file is
+// in hearts.
 func WithFavourite(info space.Info, hearts map[catalog.NodeID]bool) space.Info {
 	props := map[string][]byte{}
 	maps.Copy(props, info.Props)

@@ -11,11 +11,18 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// The apps know a file by a positive number. It is the first 56 bits of its node, mixed with its space: all top folders
-// have the same node. So it is the same at every house, and stays when the file moves within its space. Above stands
-// a one for the person's own files; for an album one of the other numbers that fit, so that few need to be asked.
+// nodeIDBits is the number of bits of a node ID that go into a file ID.
+//
+// The apps identify a file by a positive number. That number is the first 56 bits of the file's
+// node ID, XORed with the space ID because the root folders of all spaces have the same node ID. A
+// file ID is therefore the same at every house, and does not change when the file moves within its
+// space.
+//
+// The bits above these hold 1 for the user's own files. For an album they hold one of the other
+// values that fit, so that a lookup by ID has to query only a few albums.
 const nodeIDBits = 56
 
+// fileIDMask returns the value that is XORed with node IDs to form the file IDs of this mount.
 func (m Mount) fileIDMask() uint64 {
 	highBits := uint64(1)
 	if m.IsAlbum() {
@@ -24,12 +31,13 @@ func (m Mount) fileIDMask() uint64 {
 	return uint64(m.Space)&(1<<nodeIDBits-1) | highBits<<nodeIDBits
 }
 
-// FileID returns the number of a node of the space.
+// FileID returns the numeric file ID of a node in this mount, in decimal.
 func (m Mount) FileID(n catalog.NodeID) string {
 	return strconv.FormatUint(binary.BigEndian.Uint64(n[:])>>(64-nodeIDBits)^m.fileIDMask(), 10)
 }
 
-// LongFileID is the number with more of the node behind it, in letters.
+// LongFileID returns the numeric file ID followed by further bytes of the node ID, encoded as
+// letters.
 func (m Mount) LongFileID(n catalog.NodeID) string {
 	id := []byte(m.FileID(n))
 	for _, b := range n[nodeIDBits/8:][:5] {
@@ -38,14 +46,16 @@ func (m Mount) LongFileID(n catalog.NodeID) string {
 	return string(id)
 }
 
-// parseFileID returns the beginning of the node that either id would name in this space.
+// parseFileID returns the node ID prefix that a numeric or long file ID denotes in this mount. It
+// reports false if the ID cannot belong to this mount.
 func (m Mount) parseFileID(id string) (n uint64, ok bool) {
 	n, err := strconv.ParseUint(strings.TrimRight(id, "abcdefghijklmnop"), 10, 64)
 	n ^= m.fileIDMask()
 	return n, err == nil && n>>nodeIDBits == 0
 }
 
-// FindByID returns the file of the space that has either id, space.ErrNotFound when none has.
+// FindByID returns the file in this mount that has the given numeric or long file ID, or
+// [space.ErrNotFound] if there is none.
 func (m Mount) FindByID(ctx context.Context, id string) (space.Info, error) {
 	switch n, ok := m.parseFileID(id); {
 	case !ok:
@@ -57,7 +67,7 @@ func (m Mount) FindByID(ctx context.Context, id string) (space.Info, error) {
 	}
 }
 
-// FindByID finds a file in any space of the tree.
+// FindByID finds a file by its numeric or long file ID in any mount of the tree.
 func (t *Tree) FindByID(ctx context.Context, id string) (*space.FS, space.Info, error) {
 	if _, ok := t.Personal.parseFileID(id); ok {
 		info, err := t.Personal.FindByID(ctx, id)

@@ -13,22 +13,24 @@ import (
 )
 
 const (
-	// folderSizeTimeout bounds the adding up of folders for one list: a box without a copy asks another house for each.
+	// folderSizeTimeout limits the time spent on computing folder sizes for one listing. A box
+	// without a replica asks another house for each folder.
 	folderSizeTimeout = 3 * time.Second
-	// albumListTimeout bounds what all albums add to a list of the top folder.
+	// albumListTimeout limits the total delay that albums add to a listing of the root folder.
 	albumListTimeout = 1500 * time.Millisecond
-	// maxConcurrentAlbums is how many albums are asked at a time.
+	// maxConcurrentAlbums is the number of albums that are queried at a time.
 	maxConcurrentAlbums = 32
 )
 
-// ListOptions says what is wanted beside a file or folder itself.
+// ListOptions selects what a listing includes in addition to the file or folder itself.
 type ListOptions struct {
-	WithChildren bool // what is in the folder
-	WithSizes    bool // the bytes below folders
+	WithChildren bool // the entries in the folder
+	WithSizes    bool // the total size of each folder
 }
 
-// List returns what has a path in a space, and then what is in it. The folder is read first: with an ETag newer
-// than its list, an app would never ask again.
+// List returns the entry at a path of the mount, followed by its children if opts asks for them. It
+// reads the folder before the children, because an app that received an ETag newer than the listing
+// would never list the folder again.
 func (m Mount) List(ctx context.Context, p string, opts ListOptions) ([]Entry, error) {
 	info, err := m.Files.Stat(ctx, p)
 	if errors.Is(err, space.ErrNotDirectory) {
@@ -51,7 +53,8 @@ func (m Mount) List(ctx context.Context, p string, opts ListOptions) ([]Entry, e
 	return list, nil
 }
 
-// FillFolderSizes adds up folders, as many as can be in time: the list matters more.
+// FillFolderSizes fills in the total sizes of as many folders as it can within folderSizeTimeout.
+// Serving the listing matters more than the sizes.
 func FillFolderSizes(ctx context.Context, list []Entry) {
 	ctx, cancel := context.WithTimeout(ctx, folderSizeTimeout)
 	defer cancel()
@@ -63,7 +66,8 @@ func FillFolderSizes(ctx context.Context, list []Entry) {
 	}
 }
 
-// ListRoot is List for the top folder with the albums in it, whose ETags count in its own. Its size is that of the person's own files.
+// ListRoot is like Mount.List for the root folder, and includes the albums. The ETags of the albums
+// contribute to the ETag of the root. The size of the root covers only the user's own files.
 func (t *Tree) ListRoot(ctx context.Context, opts ListOptions, now time.Time) ([]Entry, error) {
 	list, err := t.Personal.List(ctx, "/", opts)
 	if err != nil {
@@ -81,7 +85,7 @@ func (t *Tree) ListRoot(ctx context.Context, opts ListOptions, now time.Time) ([
 	ForEachAlbum(ctx, albumListTimeout, albums, func(ctx context.Context, i int) {
 		folders[i] = albums[i].albumFolderEntry(ctx, opts.WithChildren && opts.WithSizes, now)
 	})
-	for _, e := range folders { // not their names: those follow from this, and from what the digest covers already
+	for _, e := range folders { // folder names follow from these values and the root's digest
 		list[0].Digest = list[0].Digest.Extend(fmt.Append(nil, e.Mount.Space, e.Mount.Title, e.Digest))
 	}
 	if opts.WithChildren {
@@ -90,8 +94,9 @@ func (t *Tree) ListRoot(ctx context.Context, opts ListOptions, now time.Time) ([
 	return list, nil
 }
 
-// albumFolderEntry describes an album's folder. One that does not answer is there all the same, with an ETag that is another each
-// minute: the app asks for its list, hears that there is none just now, and leaves the folder as it is.
+// albumFolderEntry returns the entry for the folder of an album. An album that does not respond is
+// still listed, with an ETag that changes every minute. The app then requests the album's listing,
+// learns that it is temporarily unavailable, and leaves the folder unchanged.
 func (m Mount) albumFolderEntry(ctx context.Context, sizes bool, now time.Time) Entry {
 	list, err := m.List(ctx, "/", ListOptions{WithSizes: sizes})
 	if err == nil {
@@ -102,7 +107,8 @@ func (m Mount) albumFolderEntry(ctx context.Context, sizes bool, now time.Time) 
 	return m.NewEntry(placeholder)
 }
 
-// ForEachAlbum calls fn for albums side by side. Its reads wait no longer than patience, and not at all for houses that are silent.
+// ForEachAlbum calls fn concurrently for each album. Reads with the context passed to fn wait no
+// longer than timeout, and do not wait at all for unresponsive houses.
 func ForEachAlbum(ctx context.Context, timeout time.Duration, albums []Mount, fn func(ctx context.Context, i int)) {
 	ctx, cancel := context.WithTimeout(raftnode.WithFailFast(ctx), timeout)
 	defer cancel()
@@ -114,5 +120,5 @@ func ForEachAlbum(ctx context.Context, timeout time.Duration, albums []Mount, fn
 			return nil
 		})
 	}
-	_ = group.Wait() // none fails
+	_ = group.Wait() // never fails
 }

@@ -1,5 +1,7 @@
-// Package mounts puts a person's own files and their albums together into the one tree that the apps know: each album
-// is a folder in the top one. No album holds up anything but itself. ../DESIGN.md has the rules.
+// Package mounts combines a user's own files and their albums into the single tree that the
+// Nextcloud apps see. The user's files and each album are separate spaces (replicated file trees),
+// and each album appears as a folder in the root folder. An unavailable album blocks access to
+// nothing but itself. ../DESIGN.md has the rules.
 package mounts
 
 import (
@@ -18,30 +20,32 @@ import (
 	"redhen/provision/ident"
 )
 
-// Mount is a space of the tree, as the person has it.
+// Mount is one space in the tree, as the user sees it.
 type Mount struct {
 	Space ident.ShardID
 	Files *space.FS
-	// ReadState is how much of it this box knows.
+	// ReadState reports how up to date this box is with the space.
 	ReadState syncguard.ReadState
-	// Owner is a login name, OwnerName what people read.
+	// Owner is the login name of the owner, and OwnerName is the owner's display name.
 	Owner, OwnerName string
-	// Title is that of an album as the name of a folder, and no other album of the person has it. Their own space has none.
+	// Title is the title of an album as a folder name. It is unique among the user's albums, and
+	// empty for the user's own space.
 	Title string
-	// Hearts are the person's favourites in an album.
+	// Hearts holds the user's favourites in an album.
 	Hearts HeartStore
 
-	folderName string // its name in the top folder; empty for their own
+	folderName string // name in the root folder; empty for the user's own space
 }
 
-// FolderName returns the name that an album has in the top folder; empty for the person's own space.
+// FolderName returns the name of an album in the root folder. It is empty for the user's own space.
 func (m Mount) FolderName() string { return m.folderName }
 
-// IsAlbum tells an album from the person's own space.
+// IsAlbum reports whether the mount is an album rather than the user's own space.
 func (m Mount) IsAlbum() bool { return m.Title != "" }
 
-// candidateNames returns the names that an album may have, the best first. The owner is always in it: so no title takes the place of
-// a folder such as "Photos", into which a phone sends all it has, nor of one that was removed a moment ago.
+// candidateNames returns the folder names that an album may have, in order of preference. Every
+// name includes the owner. An album therefore cannot take the place of a folder such as "Photos",
+// into which a phone uploads everything, or of a folder that was just deleted.
 func (m Mount) candidateNames() []string {
 	return []string{
 		fmt.Sprintf("%s (%s)", m.Title, m.Owner),
@@ -50,13 +54,15 @@ func (m Mount) candidateNames() []string {
 	}
 }
 
-// AlbumSource is the albums of a person. As a seen.Space it is the records that say which there are.
+// AlbumSource lists the albums of a user. Its syncguard.ReadState methods refer to the circle
+// state, which records which albums exist.
 type AlbumSource interface {
 	syncguard.ReadState
 	Mounts() ([]Mount, error)
 }
 
-// Tree is the files of a person, for one request. It reads which albums there are once, when that first matters.
+// Tree is the combined file tree of a user, for one request. It loads the list of albums once, when
+// the list is first needed.
 type Tree struct {
 	Personal Mount
 
@@ -64,7 +70,7 @@ type Tree struct {
 	loadAlbums  func() ([]Mount, error)
 }
 
-// New returns a tree; albums may be nil.
+// New returns the tree of a user's own space and albums. The albums may be nil.
 func New(own Mount, albums AlbumSource) *Tree {
 	if albums == nil {
 		return &Tree{Personal: own, loadAlbums: func() ([]Mount, error) { return nil, nil }}
@@ -72,19 +78,20 @@ func New(own Mount, albums AlbumSource) *Tree {
 	return &Tree{Personal: own, circleState: albums, loadAlbums: sync.OnceValues(albums.Mounts)}
 }
 
-// AttachAlbums tells a visit of the top folder that albums stand in it.
+// AttachAlbums tells the guard of a root folder listing that the listing includes the albums.
 func (t *Tree) AttachAlbums(v *syncguard.Guard) {
 	if t.circleState != nil {
 		v.IncludeAlbums(albumSetAdapter{t.circleState, t})
 	}
 }
 
+// albumSetAdapter adapts a Tree to syncguard.AlbumSet.
 type albumSetAdapter struct {
 	syncguard.ReadState
 	tree *Tree
 }
 
-// AlbumStates implements seen.Albums.
+// AlbumStates implements syncguard.AlbumSet.
 func (v albumSetAdapter) AlbumStates() (map[ident.ShardID]syncguard.ReadState, error) {
 	albums, err := v.tree.loadAlbums()
 	states := map[ident.ShardID]syncguard.ReadState{}
@@ -94,7 +101,8 @@ func (v albumSetAdapter) AlbumStates() (map[ident.ShardID]syncguard.ReadState, e
 	return states, err
 }
 
-// Resolve returns the space in which a clean path lies, and the path inside it. What the person's own top folder has comes first.
+// Resolve returns the mount that contains a cleaned path, and the path within that mount. An entry
+// in the user's own root folder takes precedence over an album with the same name.
 func (t *Tree) Resolve(ctx context.Context, p string) (_ Mount, inside string, _ error) {
 	folder, rest, _ := strings.Cut(p[1:], "/")
 	if !couldBeAlbumName(folder) {
@@ -115,7 +123,8 @@ func (t *Tree) Resolve(ctx context.Context, p string) (_ Mount, inside string, _
 
 func couldBeAlbumName(name string) bool { return strings.HasSuffix(name, ")") }
 
-// assignAlbumNames returns the albums, each with a name that none of the person's own top folder has, whatever the case.
+// assignAlbumNames returns the albums, each with a folder name that no entry of the user's own root
+// folder has, ignoring case.
 func (t *Tree) assignAlbumNames(own []space.Info) ([]Mount, error) {
 	fold, taken := cases.Fold(), map[string]bool{}
 	for _, info := range own {
@@ -135,7 +144,8 @@ func (t *Tree) assignAlbumNames(own []space.Info) ([]Mount, error) {
 	return named, err
 }
 
-// NamedAlbums returns the albums as the list of the top folder names them.
+// NamedAlbums returns the albums with the folder names that they have in a listing of the root
+// folder.
 func (t *Tree) NamedAlbums(ctx context.Context) ([]Mount, error) {
 	if albums, err := t.loadAlbums(); len(albums) == 0 {
 		return nil, err
@@ -147,16 +157,17 @@ func (t *Tree) NamedAlbums(ctx context.Context) ([]Mount, error) {
 	return t.assignAlbumNames(own)
 }
 
-// Entry is a file or folder of the tree. Its Path is that inside its space.
+// Entry is a file or folder in the tree. Its Path is relative to its mount.
 type Entry struct {
 	space.Info
 	Mount Mount
-	// FolderSize is the bytes in a folder, if Counted.
+	// FolderSize is the total number of bytes in a folder. It is valid only if HasFolderSize is
+	// set.
 	FolderSize    int64
 	HasFolderSize bool
 }
 
-// TreePath returns its path in the tree.
+// TreePath returns the path of the entry in the combined tree.
 func (e Entry) TreePath() string {
 	if e.Mount.folderName == "" {
 		return e.Path
@@ -164,8 +175,8 @@ func (e Entry) TreePath() string {
 	return strings.TrimSuffix("/"+e.Mount.folderName+e.Path, "/")
 }
 
-// NewEntry returns something of the space as the tree has it. The ETag of an album changes with the person's right, too:
-// the apps then ask again what they may do.
+// NewEntry returns the tree entry for a file or folder of the mount. The ETag of an album's folder
+// also changes with the user's access rights, so that the apps fetch the permissions again.
 func (m Mount) NewEntry(info space.Info) Entry {
 	if m.IsAlbum() && info.Path == "/" {
 		info.Name = cmp.Or(m.folderName, m.Title)
@@ -174,8 +185,9 @@ func (m Mount) NewEntry(info space.Info) Entry {
 	return Entry{Info: info, Mount: m}
 }
 
-// Permissions returns letters: Shared with the person, Get, Delete, reName, moVe, Write, and in a folder Create files and
-// maKe folders.
+// Permissions returns the oc:permissions letters of the entry: S (shared with the user), G (get), D
+// (delete), N (rename), V (move), W (write), and for a folder C (create files) and K (create
+// folders).
 func (e Entry) Permissions(login string) string {
 	letters := "G"
 	if e.Mount.Owner != login {
@@ -183,7 +195,7 @@ func (e Entry) Permissions(login string) string {
 	}
 	canModify := e.Mount.Files.CanModify(e.Author)
 	switch isRoot := e.Path == "/"; {
-	case isRoot && e.Mount.IsAlbum(): // then an app asks, and hears no. Else it would move all files out, one by one
+	case isRoot && e.Mount.IsAlbum(): // the app then tries and is refused, instead of moving all files out one by one
 		letters += "NV"
 	case !isRoot && canModify:
 		letters += "DNV"

@@ -15,22 +15,25 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// maxOperands bounds the parts of one "and" or "or", maxLiteralBytes the bytes of what is compared.
+// Limits on a search condition. maxOperands is the number of operands of one "and" or "or", and
+// maxLiteralBytes is the length of a literal in a comparison.
 const (
 	maxOperands     = 32
 	maxLiteralBytes = 512
 )
 
-// A condition says which files are wanted. Its other fields say what all of those have in common; zero says nothing.
+// condition selects files by its matches function. The other fields are hints for narrowing the
+// search. They describe what all matching files have in common, and a zero value gives no hint.
 type condition struct {
 	matches func(space.Info) bool
 
 	extensions                  []string
-	modifiedFrom, modifiedUntil int64 // Unix milliseconds
+	modifiedFrom, modifiedUntil int64 // range of modification times, in Unix milliseconds
 	requiredProp                string
 	fileID, nameQuery           string
 }
 
+// parseCondition parses a search condition. A nil element matches every file.
 func parseCondition(e *davxml.Element) (condition, error) {
 	if e == nil {
 		return condition{matches: func(space.Info) bool { return true }}, nil
@@ -40,7 +43,7 @@ func parseCondition(e *davxml.Element) (condition, error) {
 		return parseOperands(e)
 	case "is-collection":
 		return condition{matches: func(i space.Info) bool { return i.IsDir }}, nil
-	case "is-defined": // of times, and every file has those
+	case "is-defined": // used only for times, which every file has
 		return parseCondition(nil)
 	}
 	prop, literal := e.Child(davxml.NamespaceDAV, "prop").FirstChild(), e.Child(davxml.NamespaceDAV, "literal").Text()
@@ -50,6 +53,7 @@ func parseCondition(e *davxml.Element) (condition, error) {
 	return parseComparison(prop.Name.Local, e.Name.Local, literal)
 }
 
+// parseOperands parses an "and", "or" or "not" element.
 func parseOperands(e *davxml.Element) (all condition, _ error) {
 	if len(e.Children) == 0 || len(e.Children) > maxOperands {
 		return all, errUnsupportedQuery()
@@ -97,7 +101,9 @@ func orCondition(a, b condition) condition {
 	return c
 }
 
-// parseComparison goes by the property's name alone: Android writes some into another namespace.
+// parseComparison returns the condition that compares a property with a literal. It ignores the
+// namespace of the property, because the Android app puts some properties into a different
+// namespace.
 func parseComparison(prop, operator, literal string) (condition, error) {
 	switch isTextMatch := operator == "eq" || operator == "like"; {
 	case prop == "getcontenttype" && isTextMatch:
@@ -110,7 +116,7 @@ func parseComparison(prop, operator, literal string) (condition, error) {
 		return condition{matches: func(space.Info) bool { return true }, fileID: literal}, nil
 	}
 	at, ok := dav.ParseDate(literal)
-	if !ok { // the iPhone writes "for ever" as years 1 and 4001
+	if !ok { // the iPhone app writes an unbounded range as the years 1 and 4001
 		at, ok = time.Time{}, strings.HasPrefix(literal, "000") || strings.HasPrefix(literal, "-")
 	}
 	if !ok {
@@ -119,20 +125,20 @@ func parseComparison(prop, operator, literal string) (condition, error) {
 	return timeCondition(prop, operator, at.Unix())
 }
 
-// mediaTypeCondition is for a media type in which % stands for anything.
+// mediaTypeCondition returns a condition on the media type. A % in the pattern matches any text.
 func mediaTypeCondition(pattern string) condition {
 	matchesType := regexp.MustCompile("(?is)^" + strings.ReplaceAll(regexp.QuoteMeta(strings.ToValidUTF8(pattern, "")), "%", ".*") + "$").MatchString
 	c := condition{matches: func(i space.Info) bool { return matchesType(MediaType(i)) }}
 	if !matchesType(folderMediaType) && !matchesType(space.ContentType("")) {
-		c.extensions = append(filetype.Extensions(matchesType), "./") // never none: that would be all
+		c.extensions = append(filetype.Extensions(matchesType), "./") // never empty, which would match all files
 	}
 	return c
 }
 
-// folderMediaType is what the apps call a folder.
+// folderMediaType is the media type that the apps use for folders.
 const folderMediaType = "httpd/unix-directory"
 
-// MediaType returns the media type of a file, or that of folders.
+// MediaType returns the media type of a file or folder.
 func MediaType(i space.Info) string {
 	if i.IsDir {
 		return folderMediaType
@@ -140,7 +146,8 @@ func MediaType(i space.Info) string {
 	return space.ContentType(i.Name)
 }
 
-// nameCondition finds names as the pages do: by all words, whatever their order and accents.
+// nameCondition returns a condition on the file name. Unless exact is set, it matches as the search
+// of the web pages does: the name must contain all words, regardless of order and accents.
 func nameCondition(pattern string, exact bool) condition {
 	if exact {
 		return condition{matches: func(i space.Info) bool { return strings.EqualFold(i.Name, pattern) }, nameQuery: pattern}
@@ -152,7 +159,7 @@ func nameCondition(pattern string, exact bool) condition {
 
 func favouritePropName() xml.Name { return davxml.Name(davxml.NamespaceOwnCloud, "favorite") }
 
-// IsFavourite reports whether a file has a star.
+// IsFavourite reports whether a file is marked as a favourite.
 func IsFavourite(i space.Info) bool {
 	value, _ := dav.DeadPropValue(i, favouritePropName())
 	return slices.Contains([]string{"1", "true"}, strings.TrimSpace(value))
@@ -166,7 +173,9 @@ func favouriteCondition(want bool) condition {
 	return c
 }
 
-// timeCondition compares one of the times of a file with a second. When a photo was taken, phones say by its file's own time.
+// timeCondition returns a condition that compares one of a file's times with a Unix time in
+// seconds. The time at which a photo was taken is the modification time, because phones set the
+// modification time to it.
 func timeCondition(prop, operator string, unixTime int64) (c condition, _ error) {
 	signs, ok := map[string][]int{"lt": {-1}, "lte": {-1, 0}, "eq": {0}, "gte": {0, 1}, "gt": {1}}[operator]
 	timeOf := func(i space.Info) time.Time { return i.ModTime }

@@ -1,5 +1,7 @@
-// Package search answers the basicsearch of RFC 5323 as far as the apps ask it: by type, time, name,
-// file id and favourite. The catalog narrows down; then each file is held against the whole condition.
+// Package search implements the part of WebDAV basicsearch (RFC 5323) that the Nextcloud apps use:
+// search by media type, time, name, file ID and favourite. A query of the catalog, which is the
+// index of a file tree, narrows down the candidates. Each candidate is then tested against the full
+// condition.
 package search
 
 import (
@@ -18,15 +20,16 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// maxResults bounds an answer; the phones ask for the next page by the time of the last file.
+// maxResults is the maximum number of files in one response. The phone apps request the next page
+// by the time of the last file.
 const maxResults = 10_000
 
-// Query is one question.
+// Query is a parsed search request.
 type Query struct {
-	// Scope is the href of the folder, as the app wrote it.
+	// Scope is the href of the folder to search, as the app sent it.
 	Scope          string
 	RequestedProps davxml.PropRequest
-	// Shallow: only what is in the folder itself.
+	// Shallow limits the search to the direct children of the folder.
 	Shallow bool
 
 	where       condition
@@ -34,10 +37,10 @@ type Query struct {
 	skip, limit int
 }
 
-// errUnsupportedQuery refuses what no app is known to ask.
+// errUnsupportedQuery returns the error for a query that no app is known to send.
 func errUnsupportedQuery() error { return &davxml.StatusError{Status: http.StatusBadRequest} }
 
-// Parse reads a searchrequest.
+// Parse parses a searchrequest element.
 func Parse(request *davxml.Element) (*Query, error) {
 	basic := request.Child(davxml.NamespaceDAV, "basicsearch")
 	scope := basic.Child(davxml.NamespaceDAV, "from").Child(davxml.NamespaceDAV, "scope")
@@ -61,12 +64,13 @@ func Parse(request *davxml.Element) (*Query, error) {
 	return s, nil
 }
 
-// FavouritesQuery is the search for all that has a star.
+// FavouritesQuery returns a query for all favourites.
 func FavouritesQuery(asked davxml.PropRequest) *Query {
 	return &Query{RequestedProps: asked, where: favouriteCondition(true), limit: maxResults}
 }
 
-// SearchMount returns what is found below a clean path of one space, by its time: all that Page may need.
+// SearchMount returns the matches below a cleaned path of one mount, sorted by modification time.
+// It returns at least as many as Paginate may need.
 func (s *Query) SearchMount(ctx context.Context, in mounts.Mount, dir string) (found []space.Info, err error) {
 	var hearts map[catalog.NodeID]bool
 	if in.Hearts != nil {
@@ -98,7 +102,8 @@ func (s *Query) SearchMount(ctx context.Context, in mounts.Mount, dir string) (f
 	return found, nil
 }
 
-// Paginate returns those that are asked for, of what In has found in one space after the other.
+// Paginate returns the requested page of results. found is the concatenation of the results of
+// SearchMount for each mount.
 func (s *Query) Paginate(found []mounts.Entry) []mounts.Entry {
 	if len(found) > 0 && found[0].Mount.Space != found[len(found)-1].Mount.Space {
 		slices.SortStableFunc(found, func(a, b mounts.Entry) int {
@@ -111,7 +116,7 @@ func (s *Query) Paginate(found []mounts.Entry) []mounts.Entry {
 	return found[min(s.skip, len(found)):min(s.skip+s.limit, len(found))]
 }
 
-// candidates goes through all that may be found, the newest first.
+// candidates iterates over all files that may match, newest first.
 func (s *Query) candidates(ctx context.Context, in mounts.Mount, dir string, hearts map[catalog.NodeID]bool) iter.Seq2[space.Info, error] {
 	var results []space.Info
 	var err error

@@ -14,49 +14,54 @@ import (
 	"redhen/provision/ident"
 )
 
-// Each album has marks of its own, so one that is out of reach holds up no other. A program carries those of the albums
-// that it used last; for any other it is as one that has just been started. Which albums there are has a mark, too.
+// Each album has its own read tokens, so an unreachable album does not block any other. A client
+// keeps the tokens of the albums that it used most recently. For any other album it is treated like
+// a client that has just started. The list of albums has a read token too.
 
 const (
-	maxCookieAlbums      = 12 // about 200 bytes each
-	maxUncommittedAlbums = 24 // where the older ones cover what is not decided
+	maxCookieAlbums      = 12 // about 200 bytes of cookies each
+	maxUncommittedAlbums = 24 // applies to albums whose tokens cover uncommitted writes
 
-	// albumCheckTimeout is how long the list of the top folder waits for albums.
+	// albumCheckTimeout is how long a listing of the root folder waits for albums.
 	albumCheckTimeout = 1500 * time.Millisecond
 
-	// riskUncommitted stands in the state of an album whose marks cover what one house may have alone. Its about counts the uses.
+	// riskUncommitted marks the cookie state of an album whose tokens cover writes that only one
+	// house may have. In the state of an album, the detail field is a use counter.
 	riskUncommitted lossRisk = "open"
 )
 
-// AlbumSet is the albums of an account. As a Space it is the records that say which there are.
+// AlbumSet is the set of albums of an account. Its ReadState methods refer to the circle state,
+// which records which albums exist.
 type AlbumSet interface {
 	ReadState
-	// AlbumStates returns the albums by the same records.
+	// AlbumStates returns the read state of each album, according to the same circle state.
 	AlbumStates() (map[ident.ShardID]ReadState, error)
 }
 
-// rootListing is what the list of the top folder has beside the account's own space.
+// rootListing is the album-related state of a request that lists the root folder.
 type rootListing struct {
 	albums        AlbumSet
 	jar           *tokenJar
 	admitted      bool
-	renewedTokens map[*tokenJar][]string // the marks that albums have from now on
+	renewedTokens map[*tokenJar][]string // the new tokens of each album
 }
 
-// EnterAlbum makes it a visit of an album. That comes before all else.
+// EnterAlbum makes the guard apply to an album instead of the account's own space. It must be
+// called before any other method.
 func (v *Guard) EnterAlbum(id ident.ShardID, album ReadState) {
 	v.readState, v.jar = album, v.accountJar.albumJar(id.String())
 	v.uncovered, v.state.tokensComplete = v.jar.tokens, v.jar.state.tokensComplete && len(v.jar.tokens) > 0
 }
 
-// IncludeAlbums says that albums stand in the list that is to be admitted.
+// IncludeAlbums declares that the listing to be admitted includes the albums.
 func (v *Guard) IncludeAlbums(albums AlbumSet) {
 	v.root = &rootListing{albums: albums, jar: v.accountJar.withName(v.accountJar.name + ".albums"), renewedTokens: map[*tokenJar][]string{}}
 }
 
 func (j *tokenJar) albumJar(id string) *tokenJar { return j.withName(j.name + "_" + id) }
 
-// albumJars returns the jars of those that the program has cookies for, the one used last first.
+// albumJars returns the jars of the albums for which the client sent cookies, most recently used
+// first.
 func (j *tokenJar) albumJars() (jars []*tokenJar) {
 	known := map[string]bool{}
 	for _, c := range j.requestCookies {
@@ -71,17 +76,21 @@ func (j *tokenJar) albumJars() (jars []*tokenJar) {
 	return jars
 }
 
+// useCounter returns the use counter of an album's jar. The most recently used album has the
+// highest value.
 func (j *tokenJar) useCounter() int {
-	n, _ := strconv.Atoi(j.state.detail) // else it is the oldest
+	n, _ := strconv.Atoi(j.state.detail) // zero on error, which sorts as the oldest
 	return n
 }
 
+// deleteCookies tells the client to delete all cookies of the jar.
 func (j *tokenJar) deleteCookies(h http.Header) {
 	j.setTokens(h, nil)
 	j.setCookie(h, j.name, "")
 }
 
-// touchAlbum notes the album of the visit as the one used last, and has the program forget the oldest.
+// touchAlbum records the album of the request as the most recently used one, and deletes the
+// cookies of the least recently used albums.
 func (v *Guard) touchAlbum(uncommitted bool) {
 	others := slices.DeleteFunc(v.accountJar.albumJars(), func(o *tokenJar) bool { return o.name == v.jar.name })
 	use := v.jar.useCounter()
@@ -97,7 +106,8 @@ func (v *Guard) touchAlbum(uncommitted bool) {
 	v.jar.setState(v.Header(), s)
 }
 
-// admitAlbumList returns space.ErrBoxBehindClient where the records here may lack an album that the program has.
+// admitAlbumList returns [space.ErrBoxBehindClient] if the local circle state may lack an album
+// that the client has.
 func (v *Guard) admitAlbumList(ctx context.Context) error {
 	t := v.root
 	if t == nil {
@@ -110,18 +120,19 @@ func (v *Guard) admitAlbumList(ctx context.Context) error {
 	return nil
 }
 
+// uncoveredTokens returns the tokens that local reads of s do not cover.
 func uncoveredTokens(ctx context.Context, s ReadState, tokens []string) []string {
 	return slices.DeleteFunc(slices.Clone(tokens), func(token string) bool { return s.CheckReadToken(ctx, token) == nil })
 }
 
-// albumCheck is how it stands with the albums that a program has marks of.
+// albumCheck is the result of checking a client's album tokens.
 type albumCheck struct {
-	tokens      []string // what this box shows of them
-	uncommitted bool     // some of that is not decided, or nobody can tell
-	lost        []string // the program's marks of what their houses lack
+	tokens      []string // the current tokens of the albums at this box
+	uncommitted bool     // they cover uncommitted writes, or their state is unknown
+	lost        []string // the client's tokens for writes that the houses lack
 }
 
-// checkAlbums holds the program's marks against their albums, as a run begins.
+// checkAlbums checks the client's tokens against their albums at the start of a sync run.
 func (v *Guard) checkAlbums() (all albumCheck) {
 	if v.root == nil {
 		return all
@@ -156,7 +167,8 @@ func (v *Guard) checkAlbums() (all albumCheck) {
 	return all
 }
 
-// checkAlbum takes for lost what an album lacks although its houses are together: the run will send it again.
+// checkAlbum checks the client's tokens for one album. A token counts as lost if the album does not
+// cover it even after a successful barrier. The sync run will upload the missing files again.
 func checkAlbum(ctx context.Context, album ReadState, tokens []string) albumCheck {
 	lost := uncoveredTokens(ctx, album, tokens)
 	if len(lost) > 0 {
@@ -172,7 +184,8 @@ func checkAlbum(ctx context.Context, album ReadState, tokens []string) albumChec
 	return albumCheck{[]string{token}, uncommitted, lost}
 }
 
-// saveAlbumTokens tells the program what the list of the top folder has shown it of albums.
+// saveAlbumTokens sets the cookies that record what the listing of the root folder has shown the
+// client of the albums.
 func (v *Guard) saveAlbumTokens() {
 	t := v.root
 	if t == nil || !t.admitted {
@@ -184,7 +197,7 @@ func (v *Guard) saveAlbumTokens() {
 		t.jar.setTokens(v.Header(), nil)
 	}
 	for j, tokens := range t.renewedTokens {
-		if len(tokens) == 0 { // it is theirs no more
+		if len(tokens) == 0 { // the user has lost access to the album
 			j.deleteCookies(v.Header())
 		} else {
 			j.setTokens(v.Header(), tokens)

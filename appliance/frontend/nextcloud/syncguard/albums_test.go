@@ -8,9 +8,9 @@ import (
 	"redhen/provision/ident"
 )
 
-// fakeBox is a house with a person's own space, the records of the circle, and albums.
+// fakeBox is a box with a user's own space, the circle state, and albums.
 type fakeBox struct {
-	*fakeHouse // the records
+	*fakeHouse // the circle state
 	personal   fakeHouse
 	albums     map[ident.ShardID]syncguard.ReadState
 }
@@ -21,11 +21,12 @@ func boxWithAlbum(album fakeHouse) *fakeBox {
 	return &fakeBox{fakeHouse: &fakeHouse{writes: "r"}, albums: map[ident.ShardID]syncguard.ReadState{7: &album}}
 }
 
-// assertSyncRun checks the fingerprint with which a run begins, "no" for none; "lost" stands for any of that kind.
+// assertSyncRun starts a sync run and checks its fingerprint. want is "no" if the listing must be
+// refused, and "lost" matches any fingerprint with that prefix.
 func (p *syncClient) assertSyncRun(b *fakeBox, want string) {
 	p.t.Helper()
 	got := "no"
-	_ = p.sendRequest(&b.personal, func(v *syncguard.Guard) error { // got tells
+	_ = p.sendRequest(&b.personal, func(v *syncguard.Guard) error { // got records the outcome
 		v.IncludeAlbums(b)
 		err := v.AdmitListing(syncguard.SyncRunStart)
 		if err == nil {
@@ -100,6 +101,6 @@ func TestGuard_LimitsAlbumCookies(t *testing.T) {
 	}
 	for id, has := range map[ident.ShardID]string{7: "A", 100: "a", 199: "a"} {
 		b.albums[id] = &fakeHouse{writes: has, partitioned: true}
-		p.assertAlbumListing(b, id, id != 100) // what is not decided, and what was used last, is remembered
+		p.assertAlbumListing(b, id, id != 100) // the cookies of uncommitted and recently used albums remain
 	}
 }

@@ -2,24 +2,28 @@ package syncguard
 
 import "redhen/appliance/files/space"
 
-// A doubt is why a desktop app is told another fingerprint than the usual one. The app stores the fingerprint on its
-// disk, so that protects its files also when it has lost its cookies.
+// lossRisk is the reason why a desktop app gets a data fingerprint other than the default. The app
+// stores the fingerprint on disk, so the fingerprint protects its files even after it has lost its
+// cookies.
 type lossRisk string
 
 const (
 	riskNone lossRisk = ""
-	// riskUnacknowledged: a file of the app is kept in one house, and it was not told that it is stored.
+	// riskUnacknowledged means that a file from the app exists in only one house, and the app was
+	// not told that the file is stored.
 	riskUnacknowledged lossRisk = "asked"
-	// riskPartitioned: it has begun a run with the fingerprint for that, and any house that is not alone tells it another.
+	// riskPartitioned means that the app has started a sync run with the fingerprint for a
+	// partitioned house. Any house that is not partitioned reports a different fingerprint.
 	riskPartitioned lossRisk = "alone"
-	// riskLost: it has seen what the houses lack. That stays: nobody knows when it has sent everything again.
+	// riskLost means that the app has seen writes that the houses lack. The state is permanent,
+	// because there is no way to tell when the app has uploaded everything again.
 	riskLost lossRisk = "lost"
 )
 
-// DefaultFingerprint is the fingerprint of a space while nothing is in doubt.
+// DefaultFingerprint is the data fingerprint of a space while no data is at risk.
 const DefaultFingerprint = "redhen"
 
-// Fingerprint returns the one to tell this program.
+// Fingerprint returns the data fingerprint to report to this client.
 func (v *Guard) Fingerprint() string {
 	switch v.state.risk {
 	case riskPartitioned:
@@ -30,21 +34,24 @@ func (v *Guard) Fingerprint() string {
 	return DefaultFingerprint
 }
 
-// AcknowledgeWrite returns nil when the program may be told that its file is stored, which so many houses have; else space.ErrNotYetReplicated.
-// A desktop app then finds the file in its next run, which has another fingerprint.
+// AcknowledgeWrite returns nil if the client may be told that its file is stored, given the number
+// of houses that have a copy. Otherwise it returns [space.ErrNotYetReplicated]. A desktop app then
+// finds the file in its next sync run, which has a different fingerprint.
 func (v *Guard) AcknowledgeWrite(copies int) error {
 	if copies > 1 || !v.jar.isDesktop || v.state.risk == riskPartitioned || v.state.risk == riskLost {
 		return nil
 	}
-	if _, uncommitted, err := v.readState.ReadToken(v.ctx); err == nil && !uncommitted { // one house is all that decides
+	if _, uncommitted, err := v.readState.ReadToken(v.ctx); err == nil && !uncommitted { // one house is enough to commit
 		return nil
 	}
 	v.state.risk, v.ackWithheld = riskUnacknowledged, true
 	return space.ErrNotYetReplicated
 }
 
-// beginSyncRun moves the doubt on. A run with another fingerprint undoes what others removed since the last one, and
-// keeps both sides of what they changed: so the usual one comes back in a run before which nothing has happened.
+// beginSyncRun advances the loss risk at the start of a sync run. A run with a changed fingerprint
+// restores the files that others have deleted since the previous run, and keeps both versions of
+// the files that they have changed. The default fingerprint therefore returns only in a run before
+// which nothing has changed.
 func (v *Guard) beginSyncRun(connected bool, albums albumCheck) {
 	if len(albums.lost) > 0 {
 		v.state.risk, v.state.detail = riskLost, shortDigest(append(albums.lost, v.state.detail)...)

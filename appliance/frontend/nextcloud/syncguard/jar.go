@@ -10,33 +10,35 @@ import (
 	"redhen/provision/ident"
 )
 
-// tokenJar is the cookies that a program has for one space of an account. Each mark is a cookie of its own name: answers overtake
-// each other, and an older one must not take the place of a newer one.
+// tokenJar holds the cookies that a client has for one space of an account. Each read token has a
+// cookie with its own name, because responses can arrive out of order and an older token must not
+// replace a newer one.
 type tokenJar struct {
-	name           string         // of the state's cookie; those of the marks begin with it
-	requestCookies []*http.Cookie // all of the request
+	name           string         // name of the state cookie, and prefix of the token cookies
+	requestCookies []*http.Cookie // all cookies of the request
 	secure         bool
 	isDesktop      bool
 	tokens         []string
 	state          clientState
 }
 
-// clientState is what a program carries beside its marks.
+// clientState is the state that a client keeps in a cookie in addition to its read tokens.
 type clientState struct {
-	tokensComplete bool // its marks cover all that it knows
+	tokensComplete bool // the tokens cover everything that the client knows
 	risk           lossRisk
-	detail         string // a digest: of what was lost, or of the mark at its last run
+	detail         string // digest of the lost tokens, or of the tokens at the last sync run
 }
 
-// IsDesktopApp reports whether a request comes from the desktop app of Nextcloud or ownCloud.
+// IsDesktopApp reports whether a request comes from the Nextcloud or ownCloud desktop app.
 func IsDesktopApp(r *http.Request) bool { return strings.Contains(r.UserAgent(), "mirall/") }
 
+// accountJar returns the jar for the account's own space.
 func accountJar(r *http.Request, account ident.AccountID) *tokenJar {
 	all := tokenJar{requestCookies: r.Cookies(), secure: r.TLS != nil, isDesktop: IsDesktopApp(r)}
 	return all.withName("redhen-seen-" + shortDigest(string(account)))
 }
 
-// withName returns the jar of another name among the same cookies.
+// withName returns the jar with the given name, parsed from the same request cookies.
 func (j *tokenJar) withName(name string) *tokenJar {
 	o := &tokenJar{name: name, requestCookies: j.requestCookies, secure: j.secure, isDesktop: j.isDesktop}
 	for _, c := range j.requestCookies {
@@ -51,7 +53,7 @@ func (j *tokenJar) withName(name string) *tokenJar {
 	return o
 }
 
-// setTokens has the program keep these marks, and no others of those that it brought.
+// setTokens tells the client to keep the given tokens and to delete the other tokens that it sent.
 func (j *tokenJar) setTokens(h http.Header, tokens []string) {
 	for _, m := range tokens {
 		if !slices.Contains(j.tokens, m) {
@@ -76,7 +78,8 @@ func (j *tokenJar) setState(h http.Header, s clientState) {
 	j.setCookie(h, j.name, sure+"."+string(s.risk)+"."+s.detail)
 }
 
-// setCookie sets a cookie that ends with the program; an empty value removes it.
+// setCookie sets a session cookie, which expires when the client exits. An empty value deletes the
+// cookie.
 func (j *tokenJar) setCookie(h http.Header, name, value string) {
 	c := http.Cookie{Name: name, Value: value, Path: "/", HttpOnly: true, Secure: j.secure, SameSite: http.SameSiteStrictMode}
 	if value == "" {

@@ -1,13 +1,17 @@
-// Package syncguard keeps old lists from programs that sync. Such a program takes a name that is missing for
-// removed, and removes its person's own copy; and the address that it asks may lead to any house.
+// Package syncguard keeps stale directory listings from two-way sync clients. Such a client treats
+// a missing entry as a deletion and deletes the user's local copy. The address that it connects to
+// may lead to any house.
 //
-// Every answer tells the program, in a cookie, a mark of what it has been shown. A house answers with a list when it
-// has all that the marks cover, and has just made sure with the other houses that it lacks nothing they decided. A house
-// that is alone cannot make sure: it answers only a program that has had such a list since it began to keep its cookies.
-// The cookies end with the program, so none is older than what it knows.
+// Every response gives the client a read token in a cookie. The token records how much of a space
+// (a replicated file tree) the client has seen. A box serves a listing if it has everything that
+// the client's tokens cover, and has just confirmed with the other houses that it lacks no
+// committed write. A partitioned box cannot confirm that. It serves only a client that has received
+// such a confirmed listing since it began to keep its cookies. The cookies expire when the client
+// exits, so they are never older than what the client knows.
 //
-// What was kept in one house can burn with it. The desktop apps have a word for that: where a server's
-// fingerprint is not the one of their last run, they send again what is missing, and remove nothing.
+// A write that exists in only one house can be lost with that house. The desktop apps have a
+// mechanism for this case, the data fingerprint. If the server's fingerprint differs from the one
+// of their last sync run, they upload the missing files again and delete nothing.
 package syncguard
 
 import (
@@ -20,59 +24,67 @@ import (
 	"redhen/provision/ident"
 )
 
-// barrierTimeout is how long the other houses are waited for.
+// barrierTimeout is how long AdmitListing waits for the other houses.
 const barrierTimeout = 4 * time.Second
 
-// ErrTokenLost says that a mark covers something that this box will never have.
+// ErrTokenLost means that a read token covers a write that this box will never have.
 var ErrTokenLost = errors.New("seen: lost")
 
-// ReadState is a space as this box knows it.
+// ReadState reports how up to date this box is with a space.
 type ReadState interface {
-	// Barrier returns nil when reads here have all that the houses have decided; at once an error when this one is alone.
+	// Barrier returns nil once local reads include every write that the houses have committed. It
+	// fails immediately if this box is partitioned.
 	Barrier(ctx context.Context) error
-	// ReadToken returns a mark for all that was read or answered here; open says that the houses have not decided all of it.
+	// ReadToken returns a token that covers everything that this box has read or acknowledged.
+	// uncommitted reports that the houses have not committed all of it.
 	ReadToken(ctx context.Context) (token string, uncommitted bool, err error)
-	// CheckReadToken returns nil when reads here show all that a mark covers, ErrTokenLost when they never will.
+	// CheckReadToken returns nil if local reads include everything that the token covers, and
+	// ErrTokenLost if they never will.
 	CheckReadToken(ctx context.Context, token string) error
 }
 
-// ListingKind says what a program does with a list.
+// ListingKind says how a client uses a directory listing.
 type ListingKind int
 
-// The lists.
+// The kinds of listing.
 const (
-	// RegularListing is any: what is not in it may be removed.
+	// RegularListing is an ordinary listing. The client may delete whatever it does not contain.
 	RegularListing ListingKind = iota
-	// ChangePoll is a desktop app's look whether anything has changed: it removes nothing by it.
+	// ChangePoll is a desktop app's check whether anything has changed. The app deletes nothing
+	// because of it.
 	ChangePoll
-	// SyncRunStart is the list with which a desktop app begins a run, and reads the Fingerprint.
+	// SyncRunStart is the listing with which a desktop app starts a sync run and reads the data
+	// fingerprint.
 	SyncRunStart
 )
 
-// Guard is one request of a program that syncs. It is the http.ResponseWriter of that request, and adds the cookies.
+// Guard protects one request of a sync client. It wraps the http.ResponseWriter of the request and
+// adds the cookies to the response.
 type Guard struct {
 	http.ResponseWriter
 	ctx        context.Context
 	readState  ReadState
 	jar        *tokenJar
-	accountJar *tokenJar // that of the account's own space, which has the doubt for all; jar, unless the visit is in an album
+	accountJar *tokenJar // of the account's own space, with the loss risk of all; equals jar outside albums
 	state      clientState
-	root       *rootListing // nil unless albums stand in the list
+	root       *rootListing // nil unless the listing includes the albums
 
-	uncovered   []string // the marks that it brought and of which something is missing here
-	allLost     bool     // none of those will come
-	ackWithheld bool     // Stored has said no
+	uncovered   []string // the client's tokens that this box does not cover
+	allLost     bool     // none of the uncovered tokens will ever be covered
+	ackWithheld bool     // AcknowledgeWrite has returned an error
 	wroteHeader bool
 }
 
-// NewGuard reads what the program of a request has seen of an account's space.
+// NewGuard returns the Guard for a request. It reads from the cookies what the client has seen of
+// the account's space.
 func NewGuard(w http.ResponseWriter, r *http.Request, account ident.AccountID, s ReadState) *Guard {
 	v := &Guard{ResponseWriter: w, ctx: r.Context(), readState: s, jar: accountJar(r, account)}
 	v.accountJar, v.state, v.uncovered = v.jar, v.jar.state, v.jar.tokens
 	return v
 }
 
-// AdmitListing returns nil when a list that is read from now on may be the answer, else space.ErrBoxBehindClient or space.ErrSpaceLost.
+// AdmitListing returns nil if a listing that is read after the call may be sent to the client.
+// Otherwise it returns [space.ErrBoxBehindClient] or [space.ErrSpaceLost].
 func (v *Guard) AdmitListing(kind ListingKind) error {
 	ctx, cancel := context.WithTimeout(v.ctx, barrierTimeout)
 	defer cancel()
@@ -95,7 +107,7 @@ func (v *Guard) AdmitListing(kind ListingKind) error {
 		return nil
 	case v.allLost && v.jar.isDesktop, !v.allLost:
 		return space.ErrBoxBehindClient
-	default: // it knows no fingerprint, and to wait would never end
+	default: // the client ignores fingerprints, and would wait forever
 		v.uncovered = nil
 	}
 	v.state.tokensComplete = true
@@ -105,7 +117,8 @@ func (v *Guard) AdmitListing(kind ListingKind) error {
 	return nil
 }
 
-// checkTokens keeps those marks in unheld that this box does not cover.
+// checkTokens removes the tokens that this box covers from v.uncovered, and records whether all
+// remaining tokens are lost.
 func (v *Guard) checkTokens() {
 	var uncovered []string
 	v.allLost = true
@@ -117,7 +130,7 @@ func (v *Guard) checkTokens() {
 	v.uncovered = uncovered
 }
 
-// WriteHeader tells the program what it has seen now, and sends the status.
+// WriteHeader sets the cookies that record what the client has now seen, and sends the status.
 func (v *Guard) WriteHeader(status int) {
 	if !v.wroteHeader {
 		v.wroteHeader = true
@@ -129,13 +142,14 @@ func (v *Guard) WriteHeader(status int) {
 func (v *Guard) writeCookies(status int) {
 	defer v.saveState()
 	inAlbum := v.jar != v.accountJar
-	// Nothing was shown. But the next run must know in which album its file waits.
+	// A 503 response shows the client nothing. However, the next sync run must know which album
+	// holds its unacknowledged file.
 	if status == http.StatusServiceUnavailable && !(inAlbum && v.ackWithheld) {
 		return
 	}
 	v.checkTokens()
 	token, uncommitted, err := v.readState.ReadToken(v.ctx)
-	if err != nil { // it has seen what no mark covers
+	if err != nil { // the client has seen data that no token covers
 		v.state.tokensComplete = false
 	} else {
 		v.jar.setTokens(v.Header(), append(v.uncovered, token))
@@ -154,7 +168,7 @@ func (v *Guard) saveState() {
 	v.accountJar.setState(v.Header(), s)
 }
 
-// Write sends a part of the body.
+// Write writes to the response body. It sends the header first if necessary.
 func (v *Guard) Write(b []byte) (int, error) {
 	if !v.wroteHeader {
 		v.WriteHeader(http.StatusOK)
@@ -162,5 +176,5 @@ func (v *Guard) Write(b []byte) (int, error) {
 	return v.ResponseWriter.Write(b)
 }
 
-// Unwrap is for http.ResponseController.
+// Unwrap returns the underlying writer for http.ResponseController.
 func (v *Guard) Unwrap() http.ResponseWriter { return v.ResponseWriter }

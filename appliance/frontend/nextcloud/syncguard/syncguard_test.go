@@ -13,7 +13,8 @@ import (
 	"redhen/appliance/frontend/nextcloud/syncguard"
 )
 
-// fakeHouse has some writes, one letter each; capital ones are not decided. Its mark is those letters.
+// fakeHouse is a fake ReadState. Each write is one letter, and capital letters are uncommitted. The
+// read token consists of these letters.
 type fakeHouse struct {
 	writes, lost string
 	partitioned  bool
@@ -42,7 +43,7 @@ func (h *fakeHouse) CheckReadToken(_ context.Context, token string) error {
 	return nil
 }
 
-// syncClient keeps cookies until it is started anew.
+// syncClient is a sync client that keeps its cookies until it is restarted.
 type syncClient struct {
 	t     *testing.T
 	agent string
@@ -56,7 +57,8 @@ func newSyncClient(t *testing.T, agent string) *syncClient {
 	return &syncClient{t, agent, jar}
 }
 
-// sendRequest has fn answer a request, and returns what takes the answer in.
+// sendRequest has fn serve a request of the client. It returns a function that delivers the
+// response to the client.
 func (p *syncClient) sendRequest(h *fakeHouse, fn func(*syncguard.Guard) error) (deliver func() error) {
 	r := httptest.NewRequest("GET", "http://hens.example/remote.php/dav", nil)
 	r.Header.Set("User-Agent", p.agent)
@@ -81,7 +83,8 @@ func (p *syncClient) sendRequest(h *fakeHouse, fn func(*syncguard.Guard) error) 
 	}
 }
 
-// assertListing checks the fingerprint of a list, or "no" for none.
+// assertListing requests a listing and checks its fingerprint. want is "no" if the listing must be
+// refused.
 func (p *syncClient) assertListing(h *fakeHouse, kind syncguard.ListingKind, want string) (got string) {
 	p.t.Helper()
 	err := p.sendRequest(h, func(v *syncguard.Guard) error {
@@ -115,7 +118,7 @@ func TestGuard_PartitionedHouseServesCoveredClients(t *testing.T) {
 	oak.writes = "ab"
 	p.assertListing(oak, syncguard.RegularListing, syncguard.DefaultFingerprint)
 	p.assertListing(mill, syncguard.RegularListing, "no")
-	p.put(mill, "C")() // the mark of that must not take the place of Oak Street's
+	p.put(mill, "C")() // the token of this write must not replace the token from oak
 	p.assertListing(mill, syncguard.RegularListing, "no")
 	p.assertListing(oak, syncguard.RegularListing, "no")
 	oak.writes = "abc"
@@ -156,12 +159,12 @@ func TestGuard_MissingWritesChangeDesktopFingerprint(t *testing.T) {
 	for _, oak := range []*fakeHouse{{}, {lost: "a"}} {
 		p := newSyncClient(t, desktopAgent)
 		p.assertListing(&fakeHouse{writes: "A"}, syncguard.SyncRunStart, syncguard.DefaultFingerprint)
-		p.assertListing(oak, syncguard.RegularListing, "no") // in the middle of a run
+		p.assertListing(oak, syncguard.RegularListing, "no") // in the middle of a sync run
 		p.assertListing(oak, syncguard.ChangePoll, syncguard.DefaultFingerprint)
 		p.assertListing(oak, syncguard.RegularListing, "no")
 		first := p.assertListing(oak, syncguard.SyncRunStart, "lost")
 		p.assertListing(oak, syncguard.RegularListing, first)
-		p.assertListing(oak, syncguard.SyncRunStart, first) // that run may have broken off
+		p.assertListing(oak, syncguard.SyncRunStart, first) // the previous run may have been interrupted
 
 		p.assertListing(&fakeHouse{writes: "B"}, syncguard.SyncRunStart, first)
 		if second := p.assertListing(oak, syncguard.SyncRunStart, "lost"); second == first {
@@ -185,10 +188,10 @@ func TestGuard_SingleCopyWriteRequiresNewFingerprint(t *testing.T) {
 	if err := p.put(mill, "C")(); err != nil {
 		t.Error(err)
 	}
-	newSyncClient(t, desktopAgent).assertListing(&fakeHouse{}, syncguard.SyncRunStart, syncguard.DefaultFingerprint) // started anew, elsewhere
+	newSyncClient(t, desktopAgent).assertListing(&fakeHouse{}, syncguard.SyncRunStart, syncguard.DefaultFingerprint) // a restarted client at another house
 
 	*mill = fakeHouse{writes: "abcd"}
-	p.assertListing(mill, syncguard.SyncRunStart, "alone") // it follows what the others did
+	p.assertListing(mill, syncguard.SyncRunStart, "alone") // the client first applies the others' changes
 	mill.writes += "e"
 	p.assertListing(mill, syncguard.SyncRunStart, "alone")
 	p.assertListing(mill, syncguard.SyncRunStart, syncguard.DefaultFingerprint)

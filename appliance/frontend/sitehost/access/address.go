@@ -11,26 +11,28 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// SitePathPrefix begins the paths of sites at the circle's own host names.
+// SitePathPrefix starts the path of every site at the circle's own host names.
 const SitePathPrefix = "/~"
 
-// A pass stands between the top of a site and the path, as /=PASS/. It is a ticket, the key of a link, or one of these.
+// A credential segment has the form /=CREDENTIAL/ and comes between the root of a site and the
+// path. The credential is a ticket, the key of a share link, or one of these values.
 const (
-	credentialIdentify        = ""      // find out who I am
-	credentialDraft           = "draft" // the same, for the draft; and what stands before a ticket for the draft
-	credentialLoginHostPrefix = "@"     // the same, at the public name that follows
-	credentialFrameSuffix     = "~"     // after a ticket: the page is in a frame
+	credentialIdentify        = ""      // asks the gate to identify the visitor
+	credentialDraft           = "draft" // the same for the draft; also the prefix of a draft ticket
+	credentialLoginHostPrefix = "@"     // the same, at the public host name that follows
+	credentialFrameSuffix     = "~"     // suffix of a ticket: the page is in a frame
 )
 
-// parsedPath is what follows the name of a site.
+// parsedPath is the parsed part of a URL path that follows the name of a site.
 type parsedPath struct {
 	hasCredential bool
 	credential    string
-	path          string // unescaped, with a slash in front
-	rawPath       string // path as it was sent, without that slash
+	path          string // unescaped, with a leading slash
+	rawPath       string // the path as it was sent, without the leading slash
 }
 
-// cutSiteName takes the name of a site off an escaped path. The rest is empty, or begins with a slash.
+// cutSiteName removes the prefix and the site name from an escaped path. The rest is empty or
+// starts with a slash.
 func cutSiteName(path string) (name, rest string, ok bool) {
 	for _, prefix := range []string{SitePathPrefix, "/%7E", "/%7e"} {
 		if after, ok := strings.CutPrefix(path, prefix); ok {
@@ -41,24 +43,26 @@ func cutSiteName(path string) (name, rest string, ok bool) {
 	return "", "", false
 }
 
-// parseSitePath reads an escaped path from the top of a site. False: no browser asks for such a one.
+// parseSitePath parses an escaped path that is relative to the root of a site. It reports false for
+// a path that no browser would request.
 func parseSitePath(rest string) (a parsedPath, ok bool) {
 	a.rawPath = strings.TrimPrefix(rest, "/")
 	first, after, _ := strings.Cut(a.rawPath, "/")
-	first, _ = url.PathUnescape(first) // else the path is refused below
+	first, _ = url.PathUnescape(first) // an invalid escape is rejected below
 	if credential, found := strings.CutPrefix(first, "="); found {
 		a.hasCredential, a.credential, a.rawPath = true, credential, after
 	}
-	a.rawPath = strings.TrimLeft(a.rawPath, "/") // two slashes would lead to another host
+	a.rawPath = strings.TrimLeft(a.rawPath, "/") // two slashes would redirect to another host
 	path, err := url.PathUnescape("/" + a.rawPath)
 	a.path = path
 	segments := strings.Split(path, "/")
 	return a, err == nil && !strings.ContainsAny(path, "\\\x00") && !slices.Contains(segments, "..") && !slices.Contains(segments, ".") && !strings.HasPrefix(path, "/=")
 }
 
+// credentialSegment returns the path segment for a credential, with a trailing slash.
 func credentialSegment(credential string) string { return "=" + credential + "/" }
 
-// urlBelow returns what was asked for, with its query, below another top.
+// urlBelow returns the requested path and query, appended to another base URL.
 func (k *siteRequest) urlBelow(base string) string {
 	if k.r.URL.RawQuery != "" {
 		return base + k.rawPath + "?" + k.r.URL.RawQuery
@@ -66,25 +70,29 @@ func (k *siteRequest) urlBelow(base string) string {
 	return base + k.rawPath
 }
 
-// SitePath is where a site opens from any of the circle's pages: what a button leads to. Whoever is logged in is known there.
+// SitePath returns the path that opens a site from any of the circle's pages, such as the target of
+// a button. A logged-in user is recognized there.
 func SitePath(name string) string { return SitePathPrefix + name + "/" }
 
-// IdentifyPath is Path, and a site for everybody learns who visits, too.
+// IdentifyPath is like SitePath, but even a public site learns who the visitor is.
 func IdentifyPath(name string) string { return SitePath(name) + credentialSegment(credentialIdentify) }
 
-// DraftPath is where its makers look at the draft. That is in the sandbox, also where the site has a host name.
+// DraftPath returns the path at which the editors of a site view its draft. The draft is always
+// sandboxed, even if the site has its own host name.
 func DraftPath(name string) string { return SitePath(name) + credentialSegment(credentialDraft) }
 
-// SiteURL is one at which a site opens.
+// SiteURL is a URL at which a site can be opened.
 type SiteURL struct {
 	// URL ends with a slash.
 	URL string
-	// HasOwnHost says that it is a host name of the site's own, which opens everywhere. Others open where the request came
-	// from, in the sandbox; see appliance/feature/site/DESIGN.md for what a site cannot do there.
+	// HasOwnHost means that the URL uses the site's own host name, which works from anywhere. Other
+	// URLs work from where the request came, and are sandboxed. See
+	// appliance/feature/site/DESIGN.md for what a site cannot do in the sandbox.
 	HasOwnHost bool
 }
 
-// WithLinkKey returns the address with the key of the site's link; for an empty key the address itself.
+// WithLinkKey returns the URL with the key of the site's share link. If key is empty, it returns
+// the plain URL.
 func (a SiteURL) WithLinkKey(key string) string {
 	if key == "" {
 		return a.URL
@@ -92,8 +100,11 @@ func (a SiteURL) WithLinkKey(key string) string {
 	return a.URL + credentialSegment(key)
 }
 
-// SiteURLs returns those of a site for whoever has asked for one of the circle's pages, the best first, and at least one. Near are starts of
-// addresses at which others in the house reach this box, such as "http://mill.local"; they come before the request's own.
+// SiteURLs returns the URLs of a site for the client that requested one of the circle's pages.
+// There is at least one, and the best comes first.
+//
+// localBases are base URLs at which others in the house reach this box, such as
+// "http://mill.local". For a plain HTTP request they precede the origin of the request.
 func (g *Gate) SiteURLs(r *http.Request, s site.Site, localBases ...string) (list []SiteURL) {
 	for _, host := range g.cfg.SiteHosts(s) {
 		list = append(list, SiteURL{URL: httpsOrigin(host, r) + "/", HasOwnHost: true})
@@ -111,7 +122,8 @@ func (g *Gate) SiteURLs(r *http.Request, s site.Site, localBases ...string) (lis
 	return list
 }
 
-// httpsOrigin is the start of addresses at a public name, at the port of the request if that came by https.
+// httpsOrigin returns the HTTPS origin of a public host name. It uses the port of the request if
+// the request came over HTTPS.
 func httpsOrigin(host string, r *http.Request) string {
 	if _, port, err := net.SplitHostPort(r.Host); err == nil && r.TLS != nil {
 		return "https://" + net.JoinHostPort(host, port)

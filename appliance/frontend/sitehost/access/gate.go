@@ -1,5 +1,10 @@
-// Package access stands before the sites of a circle: it finds which one a request is for and who visits, lets in
-// who may see it, and keeps what the site sends away from the circle's pages and from other sites.
+// Package access controls access to the websites that a circle hosts. It determines which site a
+// request is for and who the visitor is, and admits only visitors who may see the site. It also
+// isolates the content of each site from the circle's own pages and from other sites.
+//
+// A site is served either below /~NAME/ at the circle's host names, in a content security policy
+// sandbox, or at a host name of its own. A ticket is a signed token that identifies a user to one
+// site.
 package access
 
 import (
@@ -18,7 +23,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// TicketIssuer say who somebody is; *account.Authenticator makes them.
+// TicketIssuer verifies sessions, and issues and verifies the tickets that identify visitors.
+// [account.Authenticator] implements it.
 type TicketIssuer interface {
 	VerifySession(token string) (account.Session, error)
 	IssueScopedTicket(s account.Session, scope string) (string, error)
@@ -28,29 +34,33 @@ type TicketIssuer interface {
 
 var _ TicketIssuer = (*account.Authenticator)(nil)
 
-// Config is what a Gate stands on. The first group is needed.
+// Config holds the dependencies of a Gate. The fields of the first group are required.
 type Config struct {
 	Sites   site.Sites
 	Server  site.Server
 	Tickets TicketIssuer
-	// IsCircleHost reports whether the circle's pages answer at the Host of a request.
+	// IsCircleHost reports whether the circle's own pages are served at the Host of a request.
 	IsCircleHost func(hostport string) bool
 
-	// SiteForHost returns the name of the site that has a host name, which is in lower case and without a port; nil: none has one.
+	// SiteForHost returns the name of the site that has the given host name, which is in lower case
+	// and has no port. Nil means that no site has a host name.
 	SiteForHost func(host string) (name string, ok bool)
-	// SiteHosts returns the host names at which a site opens now by https, the best first; nil: none.
+	// SiteHosts returns the host names at which a site is currently available over HTTPS, in order
+	// of preference. Nil means none.
 	SiteHosts func(site.Site) []string
-	// CircleHosts are the public names of the circle's pages, its own first; nil: none.
+	// CircleHosts returns the public host names of the circle's pages, with the circle's own name
+	// first. Nil means none.
 	CircleHosts   func() []string
-	ShareLinks    *sharelink.Manager // nil: no link opens
-	LanguagePrefs *langpref.Store    // nil: the browser's language counts
-	Logger        *slog.Logger       // nil: none
+	ShareLinks    *sharelink.Manager // nil disables share links
+	LanguagePrefs *langpref.Store    // nil means the browser's language
+	Logger        *slog.Logger       // nil disables logging
 }
 
-// Gate is that of one box. It is safe for concurrent use.
+// Gate is the HTTP middleware that controls access to sites at one box. It is safe for concurrent
+// use.
 type Gate struct{ cfg Config }
 
-// New returns a Gate.
+// New returns a Gate with the given configuration.
 func New(cfg Config) *Gate {
 	if cfg.SiteForHost == nil {
 		cfg.SiteForHost = func(string) (string, bool) { return "", false }
@@ -67,7 +77,8 @@ func New(cfg Config) *Gate {
 	return &Gate{cfg}
 }
 
-// Middleware answers all that is for a site, and leaves the rest to the circle's doors. At the host name of a site they get nothing.
+// Middleware returns a handler that serves all requests for sites and passes the others to next.
+// next never receives a request for the host name of a site.
 func (g *Gate) Middleware(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		k := &siteRequest{Gate: g, w: w, r: r}
@@ -76,7 +87,7 @@ func (g *Gate) Middleware(next http.Handler) http.Handler {
 		switch {
 		case inSandbox && g.cfg.IsCircleHost(r.Host):
 			k.serveSandboxed(name, rest)
-		case isSite && !g.cfg.IsCircleHost(r.Host): // whatever a maker enters as a domain, the pages keep theirs
+		case isSite && !g.cfg.IsCircleHost(r.Host): // no domain that an editor enters can take over the circle's pages
 			k.serveAtSiteHost(hostSite)
 		case k.isUnassignedHost():
 			k.refuse(http.StatusNotFound, "gate.nothing")
@@ -86,8 +97,8 @@ func (g *Gate) Middleware(next http.Handler) http.Handler {
 	})
 }
 
-// isUnassignedHost reports whether a browser opens a sub-name of the circle that is nobody's, or a domain at which its site does not answer:
-// that has ended, for one.
+// isUnassignedHost reports whether a browser is opening an unassigned subdomain of the circle, or a
+// custom domain at which its site is not served, for example because the site was deleted.
 func (k *siteRequest) isUnassignedHost() bool {
 	if kind := k.kind(); kind != kindPage && kind != kindPageOrFrame || k.cfg.IsCircleHost(k.r.Host) {
 		return false
@@ -95,7 +106,7 @@ func (k *siteRequest) isUnassignedHost() bool {
 	return slices.ContainsFunc(k.cfg.CircleHosts(), func(name string) bool { return strings.HasSuffix(k.host(), "."+name) }) || k.cfg.Sites.IsDomainClaimed(k.host())
 }
 
-// siteRequest is one request on its way to a site.
+// siteRequest holds the state of one request for a site.
 type siteRequest struct {
 	*Gate
 	w http.ResponseWriter
@@ -103,10 +114,11 @@ type siteRequest struct {
 
 	site site.Site
 	parsedPath
-	user account.Session // zero for strangers
+	user account.Session // zero for anonymous visitors
 }
 
-// resolveSite looks for the site and reads the rest of the address. False: the visitor has their answer.
+// resolveSite looks up the site and parses the rest of the path. If it reports false, it has
+// already sent an error response.
 func (k *siteRequest) resolveSite(name, rest string) bool {
 	var err error
 	var valid bool
@@ -125,12 +137,13 @@ func (k *siteRequest) resolveSite(name, rest string) bool {
 	return false
 }
 
-// isValidLinkKey reports whether a text is the key of a link that counts.
+// isValidLinkKey reports whether key is the key of a share link that currently opens the site.
 func (k *siteRequest) isValidLinkKey(key string) bool {
 	return k.cfg.ShareLinks != nil && k.site.Audience >= circlestate.AudienceLinkHolders && k.cfg.ShareLinks.KeyOpensSite(k.r.Context(), key, k.site.ID)
 }
 
-// serveSite hands the visit over. The site's side gets nothing by which a browser proves who it is.
+// serveSite passes the request to the site server, without the browser's cookies and Authorization
+// header.
 func (k *siteRequest) serveSite(w http.ResponseWriter, v site.Visit) {
 	v.Site, v.Path, v.Origin, v.User, v.Translator = k.site, k.path, requestOrigin(k.r), k.user.Account, k.translator()
 	if v.User != "" {
@@ -145,8 +158,9 @@ func (k *siteRequest) serveSite(w http.ResponseWriter, v site.Visit) {
 	k.cfg.Server.ServeSite(w, r, v)
 }
 
+// displayName returns the visitor's display name.
 func (k *siteRequest) displayName() (name string) {
-	_ = k.cfg.Sites.Circle.ViewCircleState(func(v circlestate.View) error { // it was read a moment ago; else they have no name
+	_ = k.cfg.Sites.Circle.ViewCircleState(func(v circlestate.View) error { // it was just read; on error the name stays empty
 		user, _ := v.Account(k.user.Account)
 		name = account.FullName(user)
 		return nil
@@ -154,12 +168,13 @@ func (k *siteRequest) displayName() (name string) {
 	return name
 }
 
-// isReadOnly reports whether the request changes nothing.
+// isReadOnly reports whether the request is a GET or HEAD request.
 func (k *siteRequest) isReadOnly() bool {
 	return k.r.Method == http.MethodGet || k.r.Method == http.MethodHead
 }
 
-// isFromOrigin reports whether a request has one of these origins, or is no browser's.
+// isFromOrigin reports whether the request has one of the given origins. A request without an
+// Origin header counts as not from a browser, and is allowed.
 func (k *siteRequest) isFromOrigin(origins ...string) bool {
 	from := k.r.Header.Get("Origin")
 	return from == "" || slices.Contains(origins, strings.ToLower(from))
@@ -172,7 +187,8 @@ func requestOrigin(r *http.Request) string {
 	return "http://" + strings.ToLower(r.Host)
 }
 
-// setSecurityHeaders sets what every answer of a site has, wherever it is.
+// setSecurityHeaders sets the security headers that every response of a site has, both in the
+// sandbox and at its own host name.
 func setSecurityHeaders(h http.Header) {
 	h.Set("Permissions-Policy", "publickey-credentials-get=(), publickey-credentials-create=()")
 	h.Set("X-Content-Type-Options", "nosniff")

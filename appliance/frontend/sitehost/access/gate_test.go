@@ -13,7 +13,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// One world for all rules: it is what takes time. Each story leaves eggs to the circle.
+// All scenarios share one test environment, because creating it is the slow part. After each
+// scenario, the audience of the site "eggs" is reset to the circle.
 func TestGate_AccessScenarios(t *testing.T) {
 	withTestEnv(t, func(c *testEnv) {
 		for _, scenario := range []func(){c.checkAudiences, c.checkTickets, c.checkDrafts, c.checkShareLinks, c.checkUnusualRequests, c.checkSiteHostName, c.checkDisabledAndDeletedSites} {
@@ -24,7 +25,8 @@ func TestGate_AccessScenarios(t *testing.T) {
 	})
 }
 
-// assertSandboxed checks what an answer below /~ says, and that it is sealed.
+// assertSandboxed checks the status and text of a response below /~, and that the response has the
+// sandbox headers.
 func (c *testEnv) assertSandboxed(desc string, p appliancetest.Response, status int, text string) {
 	c.t.Helper()
 	if p.Status != status || !strings.Contains(p.Body, text) {
@@ -37,12 +39,12 @@ func (c *testEnv) assertSandboxed(desc string, p appliancetest.Response, status 
 	}
 }
 
-// getSubresource asks as a page does for its files.
+// getSubresource requests a path as a page requests its subresources.
 func getSubresource(br *appliancetest.Browser, path string) appliancetest.Response {
 	return br.Do("GET", path, nil, "Accept", "*/*")
 }
 
-// getPage asks as a browser does for a page, where it says so.
+// getPage requests a path as a top-level page, as a browser that sends Sec-Fetch-Dest does.
 func getPage(br *appliancetest.Browser, path string) appliancetest.Response {
 	return br.Do("GET", path, nil, "Sec-Fetch-Dest", "document")
 }
@@ -174,13 +176,13 @@ func (c *testEnv) checkDisabledAndDeletedSites() {
 	c.assertSandboxed("an ended site", getSubresource(c.oak.NewBrowser(), hers), 404, "nothing at this address")
 }
 
-// checkAfterHouseLoss is the last story: it leaves one house.
+// checkAfterHouseLoss must be the last scenario, because it leaves only one house.
 func (c *testEnv) checkAfterHouseLoss() {
 	c.setAudience(circlestate.AudienceLinkHolders)
 	key, err := c.oak.SiteGate().EnsureLinkKey(c.t.Context(), c.ada, c.eggs)
 	c.must(err)
 	hers := getPage(c.oak.LoggedInBrowser("ada"), "/~eggs/").Path
-	time.Sleep(time.Second) // the other house hears of the link
+	time.Sleep(time.Second) // let the other house learn of the link
 	c.oak.Destroy()
 	time.Sleep(30 * time.Second)
 	nobody := c.mill.NewBrowser()

@@ -17,33 +17,34 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// The cookies of a site's host name. Browsers take such names from that very host alone.
+// The cookies at the host name of a site. Browsers accept cookies with the __Host- prefix only from
+// that exact host.
 const (
 	visitorCookie    = "__Host-redhen_visitor" // a ticket for this site at this host name
-	linkKeyCookie    = "__Host-redhen_key"     // the key of its link
-	loginNonceCookie = "__Host-redhen_asked"   // ties the ticket that comes back to the browser that left
+	linkKeyCookie    = "__Host-redhen_key"     // the key of the site's share link
+	loginNonceCookie = "__Host-redhen_asked"   // binds the returning ticket to the browser that started the login
 )
 
 const (
-	returnTicketTTL = time.Minute // of the ticket with which a browser comes back
+	returnTicketTTL = time.Minute // lifetime of the ticket with which a browser returns
 	loginNonceTTL   = 24 * time.Hour
-	linkKeyTTL      = 400 * 24 * time.Hour // browsers keep none longer
+	linkKeyTTL      = 400 * 24 * time.Hour // browsers keep no cookie longer
 )
 
-// SiteLoginPath is that of the circle's page which tells a site who visits.
+// SiteLoginPath is the path of the circle's page that tells a site who the visitor is.
 const SiteLoginPath = "/visit"
 
-// ticketScope names what a ticket opens.
+// ticketScope returns the scope string that limits what a ticket opens.
 func ticketScope(kind string, s site.Site, more ...string) string {
 	return fmt.Sprintf("%s %d %s", kind, uint64(s.ID), strings.Join(more, " "))
 }
 
-// serveAtSiteHost answers at a host name of a site's own.
+// serveAtSiteHost serves a request at a site's own host name.
 func (k *siteRequest) serveAtSiteHost(name string) {
 	h := k.w.Header()
 	setSecurityHeaders(h)
 	h.Set("Referrer-Policy", "strict-origin-when-cross-origin")
-	h.Set("Origin-Agent-Cluster", "?1") // no document.domain
+	h.Set("Origin-Agent-Cluster", "?1") // disables document.domain
 	switch {
 	case !k.isReadOnly() && (!k.isFromOrigin(requestOrigin(k.r)) || cookie.IsCrossOrigin(k.r)):
 		k.refuse(http.StatusForbidden, "gate.elsewhere")
@@ -60,9 +61,9 @@ func (k *siteRequest) serveAtSiteHost(name string) {
 }
 
 func (k *siteRequest) authorizeAtSiteHost() {
-	k.user, _ = k.cfg.Tickets.VerifyScopedTicket(k.hostCookie(visitorCookie), ticketScope("host", k.site, k.host()), account.SessionLifetime) // else a stranger
+	k.user, _ = k.cfg.Tickets.VerifyScopedTicket(k.hostCookie(visitorCookie), ticketScope("host", k.site, k.host()), account.SessionLifetime) // on error, the visitor is anonymous
 	if k.user.Account != "" || !k.site.IsVisibleTo("") {
-		h := k.w.Header() // browsers send cookies for the circle's other sites, too: they are of one "site" to them
+		h := k.w.Header() // the circle's other sites are same-site, so their requests carry cookies too
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
 		h.Set("Content-Security-Policy", "frame-ancestors 'self'")
 	}
@@ -76,7 +77,8 @@ func (k *siteRequest) authorizeAtSiteHost() {
 	}
 }
 
-// redeemCredential turns a pass into a cookie, and leads to the address without it.
+// redeemCredential exchanges the credential in the URL for a cookie, and redirects to the URL
+// without the credential.
 func (k *siteRequest) redeemCredential() {
 	loginHost, hasLoginHost := strings.CutPrefix(k.credential, credentialLoginHostPrefix)
 	switch {
@@ -94,7 +96,8 @@ func (k *siteRequest) redeemCredential() {
 	}
 }
 
-// redirectToSiteLogin sends a browser to the circle's pages, at a name of theirs at which it may be logged in.
+// redirectToSiteLogin redirects the browser to the circle's login page for sites, at a host name
+// where the user may already be logged in.
 func (k *siteRequest) redirectToSiteLogin(loginHost string) {
 	names := k.cfg.CircleHosts()
 	if len(names) == 0 {
@@ -104,7 +107,7 @@ func (k *siteRequest) redirectToSiteLogin(loginHost string) {
 	if !slices.Contains(names, loginHost) {
 		loginHost = names[0]
 	}
-	nonce := k.hostCookie(loginNonceCookie) // several pages may be on their way
+	nonce := k.hostCookie(loginNonceCookie) // reuse it, because several pages may be logging in
 	if nonce == "" {
 		nonce = rand.Text()
 	}
@@ -112,7 +115,8 @@ func (k *siteRequest) redirectToSiteLogin(loginHost string) {
 	k.redirect(httpsOrigin(loginHost, k.r) + SiteLoginPath + "?" + url.Values{"site": {k.site.Name}, "at": {k.host()}, "n": {nonce}, "to": {k.urlBelow("/")}}.Encode())
 }
 
-// finishSiteLogin takes the ticket of the visit page. In another browser it is worth nothing: so nobody can make a visitor somebody else.
+// finishSiteLogin redeems the ticket from the circle's login page for sites. The ticket is invalid
+// in any other browser, so an attacker cannot log a visitor in as someone else.
 func (k *siteRequest) finishSiteLogin() {
 	user, err := k.cfg.Tickets.RedeemScopedTicket(k.credential, ticketScope("back", k.site, k.host(), k.hostCookie(loginNonceCookie)), returnTicketTTL)
 	if err != nil {
@@ -128,7 +132,8 @@ func (k *siteRequest) finishSiteLogin() {
 	k.redirect(k.urlBelow("/"))
 }
 
-// hostCookie returns one of the host's, unless another site has caused the request.
+// hostCookie returns the value of a cookie of the site's host. It returns "" if another site caused
+// the request.
 func (k *siteRequest) hostCookie(name string) string {
 	if all := k.r.CookiesNamed(name); len(all) == 1 && k.r.TLS != nil && !cookie.IsCrossOrigin(k.r) {
 		return all[0].Value
@@ -140,10 +145,10 @@ func (k *siteRequest) setHostCookie(name, value string, maxAge time.Duration) {
 	http.SetCookie(k.w, &http.Cookie{Name: name, Value: value, Path: "/", MaxAge: int(maxAge.Seconds()), Secure: true, HttpOnly: true, SameSite: http.SameSiteLaxMode})
 }
 
-// LoginRequest is a site's wish to know who visits, as it comes to SiteLoginPath.
+// LoginRequest is a site's request to identify a visitor, as it arrives at SiteLoginPath.
 type LoginRequest struct {
 	Site site.Site
-	// ReturnURL is where the visitor was, for going on as a stranger.
+	// ReturnURL is the URL that the visitor came from, for continuing anonymously.
 	ReturnURL string
 
 	gate                    *Gate
@@ -151,7 +156,8 @@ type LoginRequest struct {
 	returnPath              string
 }
 
-// ParseLoginRequest reads the address of a request for SiteLoginPath; space.ErrNotFound unless it names a site and one of its own host names.
+// ParseLoginRequest parses the URL of a request for SiteLoginPath. It returns [space.ErrNotFound]
+// unless the URL names a site and one of that site's own host names.
 func (g *Gate) ParseLoginRequest(r *http.Request) (LoginRequest, error) {
 	v := r.URL.Query()
 	s, err := g.cfg.Sites.ByName(v.Get("site"))
@@ -166,7 +172,8 @@ func (g *Gate) ParseLoginRequest(r *http.Request) (LoginRequest, error) {
 	return q, nil
 }
 
-// CallbackURL returns the address that tells the site who somebody is: once, within a minute, in the browser that asked.
+// CallbackURL returns the URL that identifies the user to the site. The URL works once, within a
+// minute, and only in the browser that started the login.
 func (q LoginRequest) CallbackURL(user account.Session) (string, error) {
 	ticket, err := q.gate.cfg.Tickets.IssueScopedTicket(user, ticketScope("back", q.Site, q.host, q.nonce))
 	return q.siteOrigin + "/" + credentialSegment(ticket) + q.returnPath[1:], err

@@ -25,14 +25,15 @@ import (
 
 const circleURL, eggsSiteURL = "https://hens.example", "https://eggs.hens.example"
 
-// echoServer is a site that tells what it learns.
+// echoServer is a site server that echoes what it learns about a request.
 type echoServer struct{}
 
 func (echoServer) ServeSite(w http.ResponseWriter, r *http.Request, v site.Visit) {
 	fmt.Fprintf(w, "%s%s for [%s] with [%s]", v.Site.Name, v.Path, v.DisplayName, r.Header.Get("Cookie"))
 }
 
-// publicHandler is the doors of a box under a public name: sites, the visit page, and "the circle" for all else.
+// publicHandler returns the handler of a box that has a public host name. It serves sites and the
+// login page for sites, and responds with "the circle" to everything else.
 func (c *testEnv) publicHandler(b *appliancetest.Box) http.Handler {
 	g := access.New(access.Config{
 		Sites: b.Sites(), Server: echoServer{}, Tickets: b.Accounts(), ShareLinks: b.ShareLinks(),
@@ -62,13 +63,13 @@ func (c *testEnv) publicHandler(b *appliancetest.Box) http.Handler {
 	}))
 }
 
-// testBrowser is a browser that asks the houses in turn.
+// testBrowser is a browser that sends its requests to the houses in rotation.
 type testBrowser struct {
 	c       *testEnv
 	houses  []http.Handler
 	client  http.Client
 	token   string
-	history []string // the addresses that it asked for
+	history []string // the requested URLs
 }
 
 func (c *testEnv) newBrowser(login string, houses ...http.Handler) *testBrowser {
@@ -95,7 +96,8 @@ func (v *testBrowser) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-// assertBody checks what the visitor reads in the end, and returns the headers.
+// assertBody sends a request, follows redirects, and checks that the final body contains want. It
+// returns the response headers.
 func (v *testBrowser) assertBody(desc, method, address, want string, header ...string) http.Header {
 	v.c.t.Helper()
 	r, err := http.NewRequest(method, address, nil)
@@ -113,7 +115,8 @@ func (v *testBrowser) assertBody(desc, method, address, want string, header ...s
 
 func (v *testBrowser) lastURL() string { return v.history[len(v.history)-1] }
 
-// confirmLogin presses the button of the visit page, and returns where that leads.
+// confirmLogin presses the button on the login page for sites, and returns the URL to which it
+// leads.
 func (v *testBrowser) confirmLogin() string {
 	return strings.TrimPrefix(v.assertBody("yes", "POST", v.lastURL(), eggsSiteURL).Get("Refresh"), "0; url=")
 }
@@ -180,7 +183,8 @@ func (c *testEnv) checkSiteHostName() {
 	anonymous.assertBody("until it is ended", "GET", eggsSiteURL+"/b", "opens with its link")
 }
 
-// messageTemplates is the one page of the circle's that the visit page needs.
+// messageTemplates returns the only template of the circle's pages that the login page for sites
+// needs.
 func messageTemplates() fstest.MapFS {
 	return fstest.MapFS{"templates/message.html": {Data: []byte(`{{define "body"}}{{.Body.Title}} {{.Body.Link}}{{end}}`)}}
 }

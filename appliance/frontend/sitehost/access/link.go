@@ -8,8 +8,9 @@ import (
 	"redhen/provision/ident"
 )
 
-// LinkKey returns the key of a site's link for one of its makers, for SiteURL.WithLinkKey. It is empty when the site has no link
-// that this box can show. A link opens only while the site is for whoever has it, or for everybody.
+// LinkKey returns the key of a site's share link to one of the site's editors, for use with
+// SiteURL.WithLinkKey. The key is empty if the site has no link that this box can show. A link
+// works only while the site's audience is anyone with the link, or everybody.
 func (g *Gate) LinkKey(editor ident.AccountID, s site.Site) (string, error) {
 	if g.cfg.ShareLinks == nil {
 		return "", nil
@@ -23,7 +24,7 @@ func (g *Gate) LinkKey(editor ident.AccountID, s site.Site) (string, error) {
 	return "", err
 }
 
-// EnsureLinkKey is Key, and makes a link if there is none.
+// EnsureLinkKey is like LinkKey, but creates a share link if there is none.
 func (g *Gate) EnsureLinkKey(ctx context.Context, editor ident.AccountID, s site.Site) (string, error) {
 	if key, err := g.LinkKey(editor, s); key != "" || err != nil {
 		return key, err
@@ -34,8 +35,9 @@ func (g *Gate) EnsureLinkKey(ctx context.Context, editor ident.AccountID, s site
 	return g.cfg.ShareLinks.CreateForSite(ctx, editor, s.ID)
 }
 
-// RevokeLinkKey ends a site's link for good; EnsureLinkKey then gives another. Everywhere is false when too few houses are
-// in reach: then it is ended at this box, and at the others as soon as they are.
+// RevokeLinkKey permanently revokes the share link of a site. EnsureLinkKey then creates a new one.
+// everywhere is false if too few houses are reachable. In that case the link is revoked at this
+// box, and at the others as soon as they are reachable.
 func (g *Gate) RevokeLinkKey(ctx context.Context, editor ident.AccountID, s site.Site) (everywhere bool, err error) {
 	if g.cfg.ShareLinks == nil {
 		return false, sharelink.ErrPartitioned

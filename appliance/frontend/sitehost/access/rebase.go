@@ -11,25 +11,27 @@ import (
 	"strings"
 )
 
-// maxRewriteBytes bounds the pages and stylesheets whose addresses are looked at, in bytes. Larger ones go out as they are.
+// maxRewriteBytes is the maximum size of a page or stylesheet whose URLs are rewritten. Larger
+// files are sent unchanged.
 const maxRewriteBytes = 4 << 20
 
-// sandboxWriter is an answer in the sandbox. It stays sealed whatever the site's side sets, and what its pages and
-// stylesheets ask for from the top, such as /style.css, leads to the top of the site and not of the box.
+// sandboxWriter is the response writer for a sandboxed site. It enforces the sandbox headers,
+// whatever the site server sets. It also rewrites root-relative URLs such as /style.css in pages
+// and stylesheets, so that they refer to the root of the site instead of the root of the box.
 type sandboxWriter struct {
 	http.ResponseWriter
-	// reserveMemory asks for memory. Without it, the answer goes out as it is.
+	// reserveMemory reserves memory for rewriting. If it fails, the response is sent unchanged.
 	reserveMemory func(bytes int64) error
 	base          string
 	isHEAD        bool
-	footer        string // ends every page
+	footer        string // appended to every page
 
-	status   int                         // zero until it is known
-	rewrite  func([]byte, string) []byte // nil: bytes go straight out
+	status   int                         // zero until WriteHeader is called
+	rewrite  func([]byte, string) []byte // nil means that bytes pass straight through
 	buffered []byte
 }
 
-// Unwrap is for http.ResponseController.
+// Unwrap returns the underlying writer for http.ResponseController.
 func (w *sandboxWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // WriteHeader implements http.ResponseWriter.
@@ -41,7 +43,7 @@ func (w *sandboxWriter) WriteHeader(status int) {
 	setSandboxHeaders(h)
 	w.status = status
 	mediaType, _, _ := strings.Cut(h.Get("Content-Type"), ";")
-	if mediaType == "application/pdf" { // not all browsers show one in a sandbox
+	if mediaType == "application/pdf" { // some browsers cannot display a PDF in a sandbox
 		h.Set("Content-Disposition", "attachment")
 	}
 	if status == http.StatusOK || status == http.StatusNotFound {
@@ -70,28 +72,29 @@ func (w *sandboxWriter) Write(b []byte) (int, error) {
 	return w.ResponseWriter.Write(b)
 }
 
-// canBuffer reports whether there is memory to rewrite a text of that size.
+// canBuffer reports whether there is enough memory to rewrite a text of the given size.
 func (w *sandboxWriter) canBuffer(size int) bool {
 	return size <= maxRewriteBytes && w.reserveMemory(4*int64(size)) == nil
 }
 
-// FlushError is for http.ResponseController. What has to go out at once goes as it is.
+// FlushError implements flushing for http.ResponseController. A response that is flushed is sent
+// without rewriting.
 func (w *sandboxWriter) FlushError() error {
 	w.WriteHeader(http.StatusOK)
 	w.sendBuffered()
 	return http.NewResponseController(w.ResponseWriter).Flush()
 }
 
-// sendBuffered sends what was held back.
+// sendBuffered sends the buffered status and body, and stops buffering.
 func (w *sandboxWriter) sendBuffered() {
 	if w.rewrite != nil {
 		w.ResponseWriter.WriteHeader(w.status)
-		w.ResponseWriter.Write(w.buffered) // the visitor has left, as the next write tells
+		w.ResponseWriter.Write(w.buffered) // if the visitor has disconnected, the next write reports it
 		w.rewrite, w.buffered = nil, nil
 	}
 }
 
-// finish ends the answer.
+// finish rewrites and sends the buffered body. It must be called after the site server returns.
 func (w *sandboxWriter) finish() {
 	w.WriteHeader(http.StatusOK)
 	if w.rewrite == nil || w.isHEAD {
@@ -117,7 +120,7 @@ func (w *sandboxWriter) gunzipBuffered() ([]byte, bool) {
 	if err != nil {
 		return nil, false
 	}
-	size := int(binary.LittleEndian.Uint32(w.buffered[len(w.buffered)-4:]) & math.MaxInt32) // ISIZE of RFC 1952
+	size := int(binary.LittleEndian.Uint32(w.buffered[len(w.buffered)-4:]) & math.MaxInt32) // the ISIZE field of RFC 1952
 	if !w.canBuffer(size) {
 		return nil, false
 	}
@@ -127,7 +130,7 @@ func (w *sandboxWriter) gunzipBuffered() ([]byte, bool) {
 
 func gzipBytes(plain []byte) []byte {
 	var b bytes.Buffer
-	w, _ := gzip.NewWriterLevel(&b, gzip.BestSpeed) // that level exists, and a buffer takes all
+	w, _ := gzip.NewWriterLevel(&b, gzip.BestSpeed) // the level is valid, and writes to a buffer never fail
 	w.Write(plain)
 	w.Close()
 	return b.Bytes()

@@ -12,16 +12,17 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// requestKind is what a request is for, as far as its sender tells.
+// requestKind is the purpose of a request, as far as its headers reveal it.
 type requestKind int
 
 const (
-	kindSubresource requestKind = iota // a picture, a script, what a form or a script sends; a frame, where browsers tell
-	kindPage                           // a whole page
-	kindPageOrFrame                    // a page or a frame: over plain http browsers do not say which
-	kindNonBrowser                     // no browser asks
+	kindSubresource requestKind = iota // an image, a script, a form or script request, or a declared frame
+	kindPage                           // a top-level page
+	kindPageOrFrame                    // over plain HTTP, browsers do not say which
+	kindNonBrowser                     // a client that is not a browser
 )
 
+// kind classifies the request by its method and its Sec-Fetch-Dest and Accept headers.
 func (k *siteRequest) kind() requestKind {
 	accept, hasAccept := k.r.Header["Accept"]
 	switch dest := k.r.Header.Get("Sec-Fetch-Dest"); {
@@ -39,7 +40,8 @@ func (k *siteRequest) kind() requestKind {
 	return kindSubresource
 }
 
-// RefusalMessageKey returns the key of the words for somebody who is not logged in, and may have come with a link.
+// RefusalMessageKey returns the message key that explains a refusal to a visitor who is not logged
+// in. withLink reports whether the visitor came with a share link.
 func RefusalMessageKey(s site.Site, withLink bool) string {
 	switch {
 	case withLink:
@@ -59,15 +61,18 @@ func (k *siteRequest) translator() *i18n.Translator {
 	return k.cfg.LanguagePrefs.ForRequest(k.r, k.user.Account)
 }
 
-// messagePage is a page of the gate's own: one sentence, and perhaps a way on.
+// messagePage is the template data of a page that the gate generates. The page has one sentence and
+// an optional link.
 type messagePage struct {
 	Lang, Text, Link, LinkText string
-	// Onward has the browser follow Link by itself; in a frame it goes to Framed instead.
+	// Onward makes the browser follow Link automatically. In a frame, the browser goes to Framed
+	// instead.
 	Onward bool
 	Framed string
 }
 
-// messagePageTemplate needs no other file: at a site's host name there is none of ours.
+// messagePageTemplate is self-contained, because none of the circle's static files are available at
+// the host name of a site.
 var messagePageTemplate = template.Must(template.New("").Parse(`<!doctype html>
 <html lang="{{.Lang}}"><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
 <title>{{or .Text .LinkText}}</title><link rel="icon" href="data:,">
@@ -83,7 +88,9 @@ a { display: inline-block; padding: .55rem 1.4rem; border-radius: 2rem; backgrou
 </html>
 `))
 
-// draftBanner lies over the pages of a draft, and leads back to where it is published. It is ASCII: a page may have any encoding.
+// draftBanner returns the HTML of the banner that overlays the pages of a draft. The banner links
+// to the page on which the draft is published. It is pure ASCII, because a page may have any
+// encoding.
 func (k *siteRequest) draftBanner() string {
 	var text strings.Builder
 	for _, r := range k.translator().Translate("gate.draft") {
@@ -99,7 +106,7 @@ func (k *siteRequest) writeMessagePage(status int, s messagePage) {
 	k.w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	k.w.Header().Set("Cache-Control", "no-store")
 	k.w.WriteHeader(status)
-	_ = messagePageTemplate.Execute(k.w, s) // the visitor has left
+	_ = messagePageTemplate.Execute(k.w, s) // fails only if the visitor has disconnected
 }
 
 func (k *siteRequest) refuse(status int, key string) {
@@ -117,14 +124,16 @@ func (k *siteRequest) redirect(to string) {
 	k.w.WriteHeader(http.StatusSeeOther)
 }
 
-// MayFollowFormPost reports whether a request may be a step on the way from a form of the circle's pages, such as that to log in.
-// Browsers follow that to no other host name (form-action holds for redirects, too), so a page has to lead on.
+// MayFollowFormPost reports whether a request may be part of a redirect chain that started with a
+// form on the circle's pages, such as the login form. Browsers do not follow such a chain to
+// another host, because form-action also applies to redirects. A page has to forward the browser
+// instead.
 func MayFollowFormPost(r *http.Request) bool {
 	from := r.Header.Get("Sec-Fetch-Site")
 	return from == "same-origin" || from == "" && strings.HasPrefix(r.Header.Get("Accept"), "text/html")
 }
 
-// redirectCrossHost leads a page from the circle's host name to a site's.
+// redirectCrossHost redirects a page from the circle's host name to that of a site.
 func (k *siteRequest) redirectCrossHost(to string) {
 	if !MayFollowFormPost(k.r) {
 		k.redirect(to)
@@ -133,7 +142,8 @@ func (k *siteRequest) redirectCrossHost(to string) {
 	k.writeMessagePage(http.StatusOK, messagePage{Onward: true, Link: to, Framed: to, LinkText: k.translator().Translate("onward.link")})
 }
 
-// redirectByFraming leads a whole page to one address and a frame to another, or nowhere if that is empty. No script can read which.
+// redirectByFraming redirects a top-level page to one URL and a frame to another. If framed is
+// empty, the response cannot be framed. No script can read the target.
 func (k *siteRequest) redirectByFraming(to, framed string) {
 	h := k.w.Header()
 	h.Del("Access-Control-Allow-Origin")

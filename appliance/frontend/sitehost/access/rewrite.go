@@ -9,21 +9,23 @@ import (
 	"golang.org/x/net/html"
 )
 
-// rebaseScript does for what scripts ask for what rebasePage does for what stands in a page.
+// rebaseScript rewrites the URLs that scripts request, as rebasePage does for the URLs in the HTML.
 //
 //go:embed rebase.js
 var rebaseScript string
 
 var (
 	attributePattern = regexp.MustCompile(`([^\s"'<>/=]+)\s*=\s*("[^"]*"|'[^']*'|[^\s>]+)`)
-	// Each of these ends with the first slash of an address, and the letter after it.
+	// A match of each of these patterns ends with the first slash of a URL and the character after
+	// it.
 	attrURLPattern        = regexp.MustCompile(`^["']?\s*/(?s:.|$)`)
 	srcsetURLPattern      = regexp.MustCompile(`(?:^["']?|,\s)\s*/(?s:.|$)`)
 	cssURLPattern         = regexp.MustCompile(`(?i)(?:url\(\s*(?:["']|&quot;)?|@import\s*["'])/(?s:.|$)`)
 	metaRefreshURLPattern = regexp.MustCompile(`(?i)^["']?\s*\d+\s*;\s*url=['"]?/(?s:.|$)`)
 )
 
-// rebaseMatches puts base in the place of each slash that a pattern finds, but for //host and /~site.
+// rebaseMatches replaces the slash in each match of pattern with base, except in URLs of the form
+// //host and /~site.
 func rebaseMatches(text []byte, pattern *regexp.Regexp, base string) []byte {
 	return pattern.ReplaceAllFunc(text, func(found []byte) []byte {
 		before, after, _ := bytes.Cut(found, []byte("/"))
@@ -34,17 +36,18 @@ func rebaseMatches(text []byte, pattern *regexp.Regexp, base string) []byte {
 	})
 }
 
-// rebaseStyle returns a stylesheet whose addresses from the top begin with base.
+// rebaseStyle returns the stylesheet with its root-relative URLs prefixed by base.
 func rebaseStyle(css []byte, base string) []byte { return rebaseMatches(css, cssURLPattern, base) }
 
-// rebasePage is rebaseStyle for a page. All other bytes stay, whatever their encoding.
+// rebasePage is like rebaseStyle for an HTML page. All other bytes are preserved, whatever their
+// encoding.
 func rebasePage(page []byte, base string) []byte {
 	out := make([]byte, 0, len(page))
 	z := html.NewTokenizer(bytes.NewReader(page))
 	var currentTag string
 	for injected := false; ; {
 		kind := z.Next()
-		raw := bytes.Clone(z.Raw()) // TagName writes into it
+		raw := bytes.Clone(z.Raw()) // TagName modifies the raw bytes
 		switch {
 		case kind == html.ErrorToken:
 			return append(out, raw...)
@@ -84,7 +87,8 @@ func rebaseAttribute(a []byte, base string) []byte {
 	return append(bytes.Clone(a[:at[4]]), rebaseMatches(a[at[4]:], pattern, base)...)
 }
 
-// injectedScripts is what comes before the first script of a page. Older browsers take one map of imports, so a page that has one gets none.
+// injectedScripts returns the HTML to insert before the first script of a page. Older browsers
+// accept only one import map, so none is added to a page that has its own.
 func injectedScripts(page []byte, base string) string {
 	text := `<script data-base="` + base + `">` + rebaseScript + `</script>`
 	if !bytes.Contains(page, []byte("importmap")) {

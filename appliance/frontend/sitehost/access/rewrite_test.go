@@ -11,7 +11,7 @@ import (
 const testBase = "/~eggs/=T/"
 
 func TestRebasePage_RewritesRootRelativeURLs(t *testing.T) {
-	for _, want := range []string{ // § is a slash that becomes the base
+	for _, want := range []string{ // § marks a slash that must be replaced by the base
 		`<a href="§">x</a><A HREF='§a b'>x</A><img src=§a.png alt="/b"><a href=§>x</a>`,
 		`<a href="//elsewhere.example/"></a><a href="/~choir/"></a><a href="a/b"></a><a href="https://e.example/a"></a>`,
 		`<img srcset="§a.png 1x, §b,/c.png 2x" data-src="/d" title='src="/e"'>`,
@@ -63,7 +63,7 @@ func TestSandboxWriter_EnforcesHeadersAndKeepsBodyIntact(t *testing.T) {
 	}
 }
 
-// FuzzRebase: with a slash for the base, a page without scripts stays as it is.
+// FuzzRebase checks that rebasing onto "/" leaves a page without scripts unchanged.
 func FuzzRebase(f *testing.F) {
 	for _, seed := range []string{`<a href="/a"><style>url(/b)</style>`, "<a\x00 src=/", `<img srcset=", /`, "<noscript><plaintext>"} {
 		f.Add([]byte(seed))
@@ -75,7 +75,8 @@ func FuzzRebase(f *testing.F) {
 	})
 }
 
-// FuzzAddress: no address leads a browser to another host, or a site's side above its top.
+// FuzzAddress checks that no path redirects a browser to another host, or lets the site server go
+// above the root of the site.
 func FuzzAddress(f *testing.F) {
 	for _, seed := range []string{"/", "/=key//e.example", "/%3Ddraft/a%20b", "/a/%2e%2e/b", "/=/%5ce.example", "/%zz"} {
 		f.Add(seed)

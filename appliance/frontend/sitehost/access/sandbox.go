@@ -15,13 +15,16 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// sandboxPolicy takes the origin from a page: it has no cookies and no storage, and can read nothing that does not allow all to.
+// sandboxPolicy is the content security policy that gives a page an opaque origin. Such a page has
+// no cookies or storage, and can read only resources that allow all origins.
 const sandboxPolicy = "sandbox allow-scripts allow-forms allow-modals allow-pointer-lock allow-downloads allow-popups allow-popups-to-escape-sandbox"
 
-// urlTicketTTL is how long a ticket in an address holds. A page that is opened gets a new one after half of it.
+// urlTicketTTL is how long a ticket in a URL is valid. After half of that time, opening a page
+// issues a new ticket.
 const urlTicketTTL = 12 * time.Hour
 
-// setSandboxHeaders sets what keeps a site from the pages with which it shares a host name.
+// setSandboxHeaders sets the headers that isolate a site from the circle's pages at the same host
+// name.
 func setSandboxHeaders(h http.Header) {
 	setSecurityHeaders(h)
 	h.Set("Content-Security-Policy", sandboxPolicy)
@@ -31,8 +34,9 @@ func setSandboxHeaders(h http.Header) {
 	h.Del("Set-Cookie")
 }
 
-// serveSandboxed answers below Prefix. Only a pass in the address opens anything there: the session of the
-// browser does no more than lead a whole page to the right one.
+// serveSandboxed serves a request below SitePathPrefix. Only a credential in the URL grants access
+// there. The browser's session is used only to redirect a top-level page to the URL with the right
+// credential.
 func (k *siteRequest) serveSandboxed(name, rest string) {
 	setSandboxHeaders(k.w.Header())
 	switch {
@@ -47,7 +51,8 @@ func (k *siteRequest) serveSandboxed(name, rest string) {
 	}
 }
 
-// servePreflight allows a page of no origin what a page may do at its own.
+// servePreflight answers a CORS preflight request. It allows a page with an opaque origin to do
+// what a page may do at its own origin.
 func (k *siteRequest) servePreflight() {
 	h := k.w.Header()
 	h.Set("Access-Control-Allow-Methods", "GET, HEAD, POST, PUT, DELETE")
@@ -56,7 +61,8 @@ func (k *siteRequest) servePreflight() {
 	k.w.WriteHeader(http.StatusNoContent)
 }
 
-// redirectIfNeeded sends whoever opens a page to the address that is theirs. False: this one is.
+// redirectIfNeeded redirects a visitor who opens a page to the right URL for that visitor. It
+// reports false if the request is already at that URL.
 func (k *siteRequest) redirectIfNeeded(rest string) bool {
 	root := SitePath(k.site.Name)
 	user, loggedIn := k.circleSession()
@@ -68,9 +74,10 @@ func (k *siteRequest) redirectIfNeeded(rest string) bool {
 	case loggedIn:
 		return k.redirectToTicketURL(user)
 	case k.hasCredential && k.credential == credentialIdentify && k.site.IsVisibleTo(""), k.host() == page.SharedHostName && !k.isOpenWithoutLogin():
-		k.redirect(k.loginURL()) // which leads from redhen.local to where they may be logged in already
+		k.redirect(k.loginURL()) // from redhen.local, this leads to a host where the user may be logged in
 	case k.hasTicket() && k.kind() != kindNonBrowser && !strings.HasSuffix(k.credential, credentialFrameSuffix):
-		// The address was passed on, or they have logged out: nobody is to act as another by chance.
+		// The URL was shared, or the user has logged out. Nobody should act as another user by
+		// accident.
 		k.redirectByFraming(k.urlWithoutTicket(), k.urlBelow(root+credentialSegment(k.credential+credentialFrameSuffix)))
 	default:
 		return false
@@ -78,9 +85,9 @@ func (k *siteRequest) redirectIfNeeded(rest string) bool {
 	return true
 }
 
-// redirectToTicketURL is redirectIfNeeded for somebody who is logged in.
+// redirectToTicketURL is the part of redirectIfNeeded that handles a logged-in user.
 func (k *siteRequest) redirectToTicketURL(user account.Session) bool {
-	if !k.hasCredential && k.site.IsVisibleTo("") { // its address stays one to pass on, until it asks who they are
+	if !k.hasCredential && k.site.IsVisibleTo("") { // keep the URL shareable until the site asks who the visitor is
 		return false
 	}
 	if !k.canView(user) {
@@ -103,7 +110,8 @@ func (k *siteRequest) redirectToTicketURL(user account.Session) bool {
 	return true
 }
 
-// authorizeSandboxed serves who has the pass that is needed.
+// authorizeSandboxed serves the site if the URL has the required credential, and refuses the
+// request otherwise.
 func (k *siteRequest) authorizeSandboxed() {
 	var err error
 	if k.hasTicket() {
@@ -131,7 +139,7 @@ func (k *siteRequest) authorizeSandboxed() {
 	}
 }
 
-// canView reports whether somebody sees what is asked for without a link.
+// canView reports whether a user may see the requested site or draft without a share link.
 func (k *siteRequest) canView(user account.Session) bool {
 	if k.isDraft() {
 		return k.site.HasEditor(user.Account)
@@ -139,12 +147,13 @@ func (k *siteRequest) canView(user account.Session) bool {
 	return k.site.IsVisibleTo(user.Account)
 }
 
-// isOpenWithoutLogin reports whether the address needs nobody to be logged in.
+// isOpenWithoutLogin reports whether the URL can be opened without logging in.
 func (k *siteRequest) isOpenWithoutLogin() bool {
 	return sharelink.IsKey(k.credential) || k.site.IsVisibleTo("") && !k.isDraft()
 }
 
-// circleSession is that of the circle's pages. At redhen.local nobody is logged in.
+// circleSession returns the user's session on the circle's pages. Nobody is logged in at
+// redhen.local.
 func (k *siteRequest) circleSession() (account.Session, bool) {
 	token, ok := cookie.SessionToken(k.r)
 	if !ok || k.host() == page.SharedHostName {
@@ -158,7 +167,7 @@ func (k *siteRequest) isDraft() bool {
 	return k.credential == credentialDraft || strings.HasPrefix(k.credential, credentialDraft+".")
 }
 
-// hasTicket reports whether the pass is meant as a ticket.
+// hasTicket reports whether the credential is meant to be a ticket.
 func (k *siteRequest) hasTicket() bool {
 	return k.credential != credentialIdentify && k.credential != credentialDraft && !sharelink.IsKey(k.credential)
 }
@@ -167,7 +176,8 @@ func (k *siteRequest) urlTicket() string {
 	return strings.TrimSuffix(strings.TrimPrefix(k.credential, credentialDraft+"."), credentialFrameSuffix)
 }
 
-// urlTicketScope is what a ticket in an address opens: at any house, this site or its draft.
+// urlTicketScope returns the scope of a ticket in a URL. The scope is this site or its draft, at
+// any house.
 func (k *siteRequest) urlTicketScope() string {
 	if k.isDraft() {
 		return ticketScope("draft", k.site)
@@ -175,7 +185,8 @@ func (k *siteRequest) urlTicketScope() string {
 	return ticketScope("sandbox", k.site)
 }
 
-// currentCredentialSegment is the pass as it stands in the address, if there is one.
+// currentCredentialSegment returns the credential segment of the request's URL, or "" if it has
+// none.
 func (k *siteRequest) currentCredentialSegment() string {
 	if !k.hasCredential {
 		return ""
@@ -183,7 +194,8 @@ func (k *siteRequest) currentCredentialSegment() string {
 	return credentialSegment(url.PathEscape(k.credential))
 }
 
-// siteHostCredentialSegment is what goes along to the site's own host name.
+// siteHostCredentialSegment returns the credential segment to include in a redirect to the site's
+// own host name.
 func (k *siteRequest) siteHostCredentialSegment(loggedIn bool) string {
 	switch {
 	case sharelink.IsKey(k.credential):
@@ -194,7 +206,7 @@ func (k *siteRequest) siteHostCredentialSegment(loggedIn bool) string {
 	return ""
 }
 
-// urlWithoutTicket is what was asked for, without anybody's ticket.
+// urlWithoutTicket returns the requested URL without any ticket.
 func (k *siteRequest) urlWithoutTicket() string {
 	if k.isDraft() {
 		return k.urlBelow(DraftPath(k.site.Name))
@@ -202,7 +214,7 @@ func (k *siteRequest) urlWithoutTicket() string {
 	return k.urlBelow(SitePath(k.site.Name))
 }
 
-// loginURL is the address at which a person of the circle does, and comes back.
+// loginURL returns the URL at which a user of the circle logs in and then returns to the site.
 func (k *siteRequest) loginURL() string {
 	back := k.urlWithoutTicket()
 	if k.site.IsVisibleTo("") && !k.isDraft() {
@@ -211,6 +223,7 @@ func (k *siteRequest) loginURL() string {
 	return "/login?to=" + url.QueryEscape(back)
 }
 
+// refuseAnonymous responds to an anonymous visitor with 403 and a login link.
 func (k *siteRequest) refuseAnonymous(key string) {
 	k.writeMessagePage(http.StatusForbidden, messagePage{Text: k.translator().Translate(key), Link: k.loginURL(), LinkText: k.translator().Translate("gate.login")})
 }

@@ -15,7 +15,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// testEnv is two houses, and two sites of Ada's: eggs and choir.
+// testEnv is a circle of two houses in which Ada has two sites, "eggs" and "choir".
 type testEnv struct {
 	*appliancetest.Env
 	t         *testing.T
@@ -26,7 +26,7 @@ type testEnv struct {
 
 func withTestEnv(t *testing.T, fn func(*testEnv)) {
 	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(time.Date(2026, 6, 1, 12, 0, 0, 0, time.UTC))) // a simulation begins in 2000
+		time.Sleep(time.Until(time.Date(2026, 6, 1, 12, 0, 0, 0, time.UTC))) // synctest time starts in the year 2000
 		c := &testEnv{t: t, Env: appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}, EnableWebUI: true})}
 		c.oak, c.mill = c.StartBox("oak", "Oak Street", c.Net.AddMachine()), c.StartBox("mill", "Mill Lane", c.Net.AddMachine())
 		c.oak.CreateCircle("Henhouse", "ada")
@@ -49,7 +49,8 @@ func (c *testEnv) must(err error) {
 	}
 }
 
-// createSite makes a site whose page says "all about NAME", and whose draft "soon about NAME".
+// createSite creates a site whose page says "all about NAME" and whose draft says "soon about
+// NAME".
 func (c *testEnv) createSite(name string) site.Site {
 	s, err := c.oak.Sites().Create(c.t.Context(), c.ada, site.CreateOptions{Title: name})
 	c.must(err)
@@ -64,7 +65,7 @@ func (c *testEnv) createSite(name string) site.Site {
 	return s
 }
 
-// setAudience gives eggs another audience, and waits until both houses know.
+// setAudience changes the audience of the site "eggs", and waits until both houses know.
 func (c *testEnv) setAudience(a circlestate.Audience) {
 	c.must(c.oak.Sites().SetAudience(c.t.Context(), c.ada, "eggs", a))
 	time.Sleep(2 * time.Second)

@@ -21,24 +21,27 @@ import (
 	"redhen/appliance/media/filetype"
 )
 
-const maxLeadChars = 240 // letters of a first paragraph that is set as a lead
+const maxLeadChars = 240 // maximum characters of a first paragraph that is styled as a lead
 
-// Article is a Markdown text as HTML.
+// Article is a Markdown document rendered as HTML.
 type Article struct {
-	// Preamble is what stands above the Headline, Head what belongs to it: a lead, buttons.
+	// Preamble is the HTML above the Headline. Intro is the HTML that belongs to the headline,
+	// namely a lead paragraph and buttons. Body is the rest.
 	Preamble, Headline, Intro, Body string
-	// PreviewImage is the address of the first one that messengers show.
+	// PreviewImage is the URL of the first image that messaging apps can show in a link preview.
 	PreviewImage string
-	// IsRawSource says that it is past the limits, and Rest is the text as it was typed.
+	// IsRawSource means that the document exceeds the limits. Body then holds the source as
+	// preformatted text.
 	IsRawSource bool
 }
 
-// Size is what it takes in memory, in bytes.
+// Size returns the memory use of the article in bytes.
 func (a *Article) Size() int {
 	return len(a.Preamble) + len(a.Headline) + len(a.Intro) + len(a.Body) + len(a.PreviewImage)
 }
 
-// RenderArticle lays a text out. Nothing in it becomes an element or a script of its own.
+// RenderArticle renders a Markdown document. The source cannot inject its own HTML elements or
+// scripts.
 func (m *Renderer) RenderArticle(source, lang string, l LinkResolver) *Article {
 	_, source = cutFrontMatter(source)
 	if t, err := m.parse(source, lang); err == nil {
@@ -50,13 +53,15 @@ func (m *Renderer) RenderArticle(source, lang string, l LinkResolver) *Article {
 	return &Article{IsRawSource: true, Body: `<pre class="typed">` + html.EscapeString(source) + "</pre>\n"}
 }
 
-// LinkResolver leads the links of a text to their place under any address of the site.
+// LinkResolver resolves the links of a document so that they work at any base URL of the site.
 type LinkResolver struct {
-	// BaseURL is that of the site, with a slash at its end; From is the path of the text.
+	// BaseURL is the base URL of the site, with a trailing slash. SourcePath is the path of the
+	// document.
 	BaseURL, SourcePath string
 }
 
-// resolve returns where a destination leads, ready for an attribute but for HTML's escapes; empty if it would run a script.
+// resolve returns the URL for a link destination. The result only needs HTML escaping to be used in
+// an attribute. It is empty if the destination would run a script.
 func (l LinkResolver) resolve(destination []byte) string {
 	to := string(util.URLEscape(destination, true))
 	u, err := url.Parse(to)
@@ -71,7 +76,8 @@ func (l LinkResolver) resolve(destination []byte) string {
 	return l.BaseURL + strings.TrimLeft((&url.URL{Path: l.SourcePath}).ResolveReference(u).String(), "/")
 }
 
-// articleBuilder sets a tree as a page: it sees leads, pictures, galleries and buttons in plain Markdown.
+// articleBuilder renders a syntax tree as an Article. It recognizes lead paragraphs, figures,
+// galleries and buttons in plain Markdown.
 type articleBuilder struct {
 	document
 	LinkResolver
@@ -82,7 +88,8 @@ type articleBuilder struct {
 	imageCount   int
 }
 
-// limitedBuffer is a buffer that takes maxHTMLBytes bytes in all: a long link may be named again and again.
+// limitedBuffer is a buffer that accepts at most maxHTMLBytes in total. The limit is needed because
+// a document can refer to one long link many times.
 type limitedBuffer struct {
 	buf     bytes.Buffer
 	written int
@@ -97,6 +104,7 @@ func (b *limitedBuffer) Write(p []byte) (int, error) {
 	return b.buf.Write(p)
 }
 
+// build renders the document. The result is invalid if s.out is full afterwards.
 func (s *articleBuilder) build() *Article {
 	if s.w = bufio.NewWriter(&s.out); !s.prepareTree() {
 		return nil
@@ -109,20 +117,20 @@ func (s *articleBuilder) build() *Article {
 		s.Intro = s.capture(func() { n = s.renderIntro(n) })
 	}
 	s.Body = s.capture(func() { s.renderBlocks(n, nil) })
-	a := s.Article // without the tree
+	a := s.Article // a copy, so that the tree is not retained
 	return &a
 }
 
-// capture returns what a function writes.
+// capture returns the HTML that write produces.
 func (s *articleBuilder) capture(write func()) string {
 	s.out.buf.Reset()
 	write()
-	s.w.Flush() // out tells when it is full
+	s.w.Flush() // s.out records whether it is full
 	return s.out.buf.String()
 }
 
 func (s *articleBuilder) renderNode(n ast.Node) {
-	s.engine.Renderer().Render(s.w, s.source, n) // out tells when it is full
+	s.engine.Renderer().Render(s.w, s.source, n) // s.out records whether it is full
 }
 
 func (s *articleBuilder) renderChildren(n ast.Node) {
@@ -131,7 +139,8 @@ func (s *articleBuilder) renderChildren(n ast.Node) {
 	}
 }
 
-// renderIntro sets a lead and buttons, and returns what follows.
+// renderIntro renders the lead paragraph and the buttons below the headline, and returns the next
+// node.
 func (s *articleBuilder) renderIntro(n ast.Node) ast.Node {
 	if s.isProse(n) && utf8.RuneCountInString(s.plainText(n)) <= maxLeadChars {
 		n.SetAttributeString("class", []byte("lead"))
@@ -156,7 +165,8 @@ func (s *articleBuilder) renderBlocks(n, end ast.Node) {
 	}
 }
 
-// collectConsecutive returns all that is in the paragraphs from n on that have only one kind of thing, and what follows them.
+// collectConsecutive collects the children of the consecutive paragraphs, starting at n, that
+// contain only nodes of type T. It also returns the node after these paragraphs.
 func collectConsecutive[T ast.Node](t document, n ast.Node) (all []T, next ast.Node) {
 	for more := childrenIfAll[T](t, n); more != nil; more = childrenIfAll[T](t, n) {
 		all, n = append(all, more...), n.NextSibling()
@@ -164,7 +174,8 @@ func collectConsecutive[T ast.Node](t document, n ast.Node) (all []T, next ast.N
 	return all, n
 }
 
-// renderButtons sets links that stand alone. On paper those that leave the site say where they lead.
+// renderButtons renders paragraphs that contain only links as buttons, and returns the next node.
+// When the page is printed, external links show their targets.
 func (s *articleBuilder) renderButtons(n ast.Node) ast.Node {
 	all, next := collectConsecutive[*ast.Link](s.document, n)
 	if all == nil {
@@ -187,7 +198,8 @@ func (s *articleBuilder) renderButtons(n ast.Node) ast.Node {
 	return next
 }
 
-// renderFigures sets pictures that stand alone: one large, several as a gallery. Films and sounds get a player.
+// renderFigures renders paragraphs that contain only images, and returns the next node. A single
+// image becomes a large figure, and several become a gallery. Video and audio files get a player.
 func (s *articleBuilder) renderFigures(n ast.Node) ast.Node {
 	all, next := collectConsecutive[*ast.Image](s.document, n)
 	var pictures []*ast.Image
@@ -233,7 +245,8 @@ func (s *articleBuilder) endFigure(image *ast.Image) {
 	s.w.WriteString("</figure>\n")
 }
 
-// renderTable gives a table a frame in which it can be pushed sideways. Two columns are pairs, such as days and hours.
+// renderTable renders a table in a container that scrolls horizontally. A table with two columns is
+// styled as pairs, such as days and opening hours.
 func (s *articleBuilder) renderTable(t *extast.Table) {
 	if len(t.Alignments) == 2 {
 		t.SetAttributeString("class", []byte("pairs"))
@@ -248,11 +261,12 @@ func (s *articleBuilder) renderTable(t *extast.Table) {
 
 var brTagPattern = regexp.MustCompile(`(?i)^<br\s*/?>$`)
 
-// prepareTree takes HTML out, leads links to their place, and names headlines. It is false when the links alone are too much.
+// prepareTree removes raw HTML, resolves links, and gives headings an id. It reports false if the
+// links alone exceed maxHTMLBytes.
 func (s *articleBuilder) prepareTree() bool {
 	var raw []ast.Node
 	remaining := maxHTMLBytes
-	ast.Walk(s.root, func(n ast.Node, entering bool) (ast.WalkStatus, error) { // fails only when this does
+	ast.Walk(s.root, func(n ast.Node, entering bool) (ast.WalkStatus, error) { // fails only if the callback does
 		if !entering {
 			return ast.WalkContinue, nil
 		}
@@ -303,7 +317,8 @@ func linkMediaType(destination []byte) string {
 	return k.MediaType
 }
 
-// headingAnchor returns the name by which links lead to a headline: "Opening hours" gives opening-hours.
+// headingAnchor returns the unique anchor of a heading. For example, "Opening hours" yields
+// opening-hours.
 func (s *articleBuilder) headingAnchor(headline string) string {
 	id := cmp.Or(strings.Map(func(r rune) rune {
 		switch {

@@ -11,19 +11,22 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// frontMatter is what stands between two lines of dashes before a text, by its names in small letters.
+// frontMatter holds the settings between two lines of dashes at the start of a document, by
+// lower-case name.
 type frontMatter map[string]string
 
 var (
-	// A phone makes one long dash of two short ones; Hugo has plus signs.
+	// fencePattern matches a front matter delimiter. Phones turn two hyphens into a long dash, and
+	// Hugo uses plus signs.
 	fencePattern      = regexp.MustCompile(`^(-{3,}|[-–—]*[–—][-–—]*|\+\+\+)\s*$`)
 	settingPattern    = regexp.MustCompile(`^([\pL_][\pL\d_-]*)\s*[:=]\s*(.*?)\s*$`)
 	langTagPattern    = regexp.MustCompile(`^[a-zA-Z]{2,3}(-[a-zA-Z0-9]{2,8}){0,3}$`)
 	datePrefixPattern = regexp.MustCompile(`^\d{4}-\d\d?-\d\d?`)
 )
 
-// cutFrontMatter parts a text from its front matter. That is no YAML: a colon in a title does no harm. Lines
-// between dashes that set nothing we know are text.
+// cutFrontMatter splits a document into its front matter and the rest. The front matter is not
+// parsed as YAML, so a colon in a title is harmless. Lines between dashes that contain no known
+// setting count as ordinary text.
 func cutFrontMatter(text string) (m frontMatter, rest string) {
 	first, rest, _ := strings.Cut(strings.TrimLeft(text, "\n"), "\n")
 	if !fencePattern.MatchString(first) {
@@ -59,7 +62,8 @@ func (m frontMatter) hasKnownSetting() bool {
 		m.lookup("press.set.colour"), m.menuLabel(), m["layout"], m["tags"]}, func(s string) bool { return s != "" })
 }
 
-// lookup returns what is set under one of the names that a key of words lists, in any language.
+// lookup returns the value of a setting. key is the key of a message that lists the names of the
+// setting, and the names of every language are accepted.
 func (m frontMatter) lookup(key string) string {
 	for _, w := range i18n.Languages() {
 		for name := range strings.SplitSeq(w.Translate(key), ", ") {
@@ -75,10 +79,10 @@ func (m frontMatter) title() string       { return m.lookup("press.set.title") }
 func (m frontMatter) description() string { return m.lookup("press.set.description") }
 func (m frontMatter) menuLabel() string   { return m.lookup("press.set.menu") }
 
-// isUnlisted reports whether the page wants to be in no menu and no list.
+// isUnlisted reports whether the page asks to be left out of all menus and lists.
 func (m frontMatter) isUnlisted() bool { return indexInWordList("press.set.no", m.menuLabel()) >= 0 }
 
-// lang is empty unless it is the code of a language.
+// lang returns the language tag of the page, or "" if it is missing or invalid.
 func (m frontMatter) lang() string {
 	if lang := strings.ReplaceAll(m.lookup("press.set.lang"), "_", "-"); langTagPattern.MatchString(lang) {
 		return strings.ToLower(lang[:2]) + lang[2:]
@@ -86,7 +90,7 @@ func (m frontMatter) lang() string {
 	return ""
 }
 
-// colourClass is the class of the style for it, or empty.
+// colourClass returns the CSS class for the colour of the page, or "" if there is none.
 func (m frontMatter) colourClass() string {
 	i := indexInWordList("press.set.colours", m.lookup("press.set.colour"))
 	if i < 0 {
@@ -95,7 +99,8 @@ func (m frontMatter) colourClass() string {
 	return strings.Split(i18n.English().Translate("press.set.colours"), ", ")[i]
 }
 
-// indexInWordList returns where a word stands in the list that a key has in some language, or -1.
+// indexInWordList returns the index of word in the comma-separated message for key, in any
+// language. It returns -1 if no language lists the word.
 func indexInWordList(key, word string) int {
 	for _, w := range i18n.Languages() {
 		if i := slices.Index(strings.Split(w.Translate(key), ", "), strings.ToLower(word)); i >= 0 {
@@ -105,8 +110,8 @@ func indexInWordList(key, word string) int {
 	return -1
 }
 
-// date is that of the front matter, else the one with which the name begins, else zero. A day is
-// its noon at Greenwich: nearly all the world has the same day then.
+// date returns the date from the front matter, or else the date at the start of name, or else the
+// zero time. A date without a time means noon UTC, when nearly the whole world has the same date.
 func (m frontMatter) date(name string) time.Time {
 	set := m.lookup("press.set.date")
 	for _, layout := range []string{time.RFC3339, "2006-01-02 15:04:05 -0700", "2006-01-02 15:04:05", "2006-01-02 15:04"} {
@@ -124,10 +129,12 @@ func (m frontMatter) date(name string) time.Time {
 	return time.Time{}
 }
 
-// DateFromName returns the day with which the name of a file or folder begins, else zero.
+// DateFromName returns the date at the start of a file or folder name, or the zero time if there is
+// none.
 func DateFromName(name string) time.Time { return frontMatter(nil).date(name) }
 
-// TitleFromName makes a title of the name of a file or folder, without a date or a number for its place.
+// TitleFromName derives a title from a file or folder name. It drops a leading date or ordering
+// number.
 func TitleFromName(name string) string {
 	rest := strings.TrimPrefix(name, datePrefixPattern.FindString(name))
 	if number := strings.TrimLeft(rest, "0123456789"); len(rest)-len(number) <= 2 && strings.HasPrefix(number, "-") {
@@ -139,7 +146,8 @@ func TitleFromName(name string) string {
 	return i18n.Capitalize(rest)
 }
 
-// guessLang tells a language of ours by its most common words; empty when they are rare.
+// guessLang guesses which supported language a text is in, from the most common words of each
+// language. It returns "" if these words are rare in the text.
 func guessLang(text string) (lang string) {
 	all := strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return !unicode.IsLetter(r) })
 	most := len(all) / 20
@@ -157,7 +165,8 @@ func guessLang(text string) (lang string) {
 	return lang
 }
 
-// TranslatorFor returns the words for a page in a language: English when it is none of ours.
+// TranslatorFor returns the translator for a page in the given language. It falls back to English
+// for an unsupported language.
 func TranslatorFor(lang string) *i18n.Translator {
 	code, _, _ := strings.Cut(lang, "-")
 	if w := i18n.ForLanguage(code); w != nil {

@@ -1,5 +1,6 @@
-// Package markdown lays plain text out as a page: it sees leads, pictures, galleries and buttons in Markdown, and
-// what the lines at its beginning say. Whatever the text, that takes bounded time and memory.
+// Package markdown renders Markdown as the HTML of a web page. It recognizes lead paragraphs,
+// figures, galleries and buttons, and reads front matter. Its time and memory use are bounded for
+// any input.
 package markdown
 
 import (
@@ -19,27 +20,28 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// What a page may cost. A text past one of these is shown as it was typed.
+// Limits on the cost of a page. A document that exceeds any of them is shown as plain source text.
 const (
-	MaxSourceBytes    = 1 << 20 // a long novel; the caller sees to it
-	maxSyntaxElements = 100_000 // lines, cells and signs that mean something; each takes some 300 bytes while it is parsed
-	maxDelimiterCost  = 100e6   // the signs of each paragraph times its bytes, added up: what looking for their partners may take
-	maxNestingDepth   = 40      // quotes and lists that begin in one line
-	maxHTMLBytes      = 3 << 20 // bytes that come out
-	// maxParseTime is for what nobody has foreseen.
+	MaxSourceBytes    = 1 << 20 // a long novel; the caller enforces this limit
+	maxSyntaxElements = 100_000 // lines, cells and markup characters; about 300 bytes each while parsing
+	maxDelimiterCost  = 100e6   // delimiter matching: markup characters times bytes, summed over paragraphs
+	maxNestingDepth   = 40      // block quotes and lists that start on one line
+	maxHTMLBytes      = 3 << 20 // size of the output
+	// maxParseTime guards against slow cases that the other limits miss.
 	maxParseTime = 2 * time.Second
 )
 
-// errTooComplex: a text is past the limits.
+// errTooComplex means that a document exceeds the limits.
 var errTooComplex = errors.New("too much for one page")
 
-// Renderer reads Markdown, with the quotation marks of each language. It is safe for concurrent use.
+// Renderer renders Markdown, with the quotation marks of each supported language. It is safe for
+// concurrent use.
 type Renderer struct {
 	enginesByLang map[string]goldmark.Markdown
 	parseTimeout  time.Duration
 }
 
-// New returns a Reader.
+// New returns a Renderer for all supported languages.
 func New() *Renderer {
 	m := &Renderer{map[string]goldmark.Markdown{}, maxParseTime}
 	for _, w := range i18n.Languages() {
@@ -55,7 +57,7 @@ func New() *Renderer {
 	return m
 }
 
-// document is a parsed text.
+// document is a parsed Markdown document.
 type document struct {
 	root   ast.Node
 	source []byte
@@ -67,7 +69,7 @@ func (m *Renderer) parse(source, lang string) (t document, err error) {
 		return t, errTooComplex
 	}
 	defer func() {
-		if recover() != nil { // the watch's, or a fault of the parser: the text can still be read
+		if recover() != nil { // a timeout or a parser bug; the source can still be shown
 			err = errTooComplex
 		}
 	}()
@@ -76,7 +78,8 @@ func (m *Renderer) parse(source, lang string) (t document, err error) {
 	return t, nil
 }
 
-// isTooComplex counts what makes parsing slow or large.
+// isTooComplex estimates, without parsing, whether parsing the source would take too much time or
+// memory.
 func isTooComplex(source string) bool {
 	var elements, delimiterCost, columns, markupChars, length int
 	for line := range strings.Lines(source) {
@@ -86,10 +89,10 @@ func isTooComplex(source string) bool {
 		if blank {
 			columns = 0
 		}
-		if blank || strings.Contains(strings.TrimLeft(prefix, " >"), " ") || strings.HasPrefix(rest, "|") { // a paragraph, an item, a row
+		if blank || strings.Contains(strings.TrimLeft(prefix, " >"), " ") || strings.HasPrefix(rest, "|") { // a new paragraph, list item or table row
 			markupChars, length = 0, 0
 		}
-		columns = max(columns, strings.Count(line, "|")) // short rows are filled up
+		columns = max(columns, strings.Count(line, "|")) // the parser pads short rows
 		elements += 1 + n + nesting + 2*columns
 		delimiterCost += (markupChars+n)*(length+len(line)) - markupChars*length
 		markupChars, length = markupChars+n, length+len(line)
@@ -109,8 +112,9 @@ func countMarkupChars(line string) (n int) {
 	return n
 }
 
-// deadlineContext ends parsing that takes too long. The parser has no other way to be stopped, and asks its
-// context at every line and sign.
+// deadlineContext is a parser context that aborts parsing after a deadline, by panicking. The
+// parser cannot be stopped in any other way, and it calls its context for every line and markup
+// character.
 type deadlineContext struct {
 	parser.Context
 	deadline time.Time
@@ -138,11 +142,11 @@ func (w *deadlineContext) RemoveDelimiter(d *parser.Delimiter) {
 }
 func (w *deadlineContext) IsInLinkLabel() bool { w.checkDeadline(); return w.Context.IsInLinkLabel() }
 
-// plainText returns what people read of a node, in one line.
+// plainText returns the visible text of a node as a single line.
 func (t document) plainText(n ast.Node) string {
 	var b strings.Builder
 	w := bufio.NewWriterSize(&b, 256)
-	ast.Walk(n, func(n ast.Node, entering bool) (ast.WalkStatus, error) { // fails only when this does
+	ast.Walk(n, func(n ast.Node, entering bool) (ast.WalkStatus, error) { // fails only if the callback does
 		if !entering {
 			return ast.WalkContinue, nil
 		}
@@ -167,7 +171,7 @@ func (t document) plainText(n ast.Node) string {
 	return strings.Join(strings.Fields(html.UnescapeString(b.String())), " ")
 }
 
-// firstHeadline returns the first one of the first rank, or nil.
+// firstHeadline returns the first level 1 heading, or nil if there is none.
 func (t document) firstHeadline() ast.Node {
 	for n := t.root.FirstChild(); n != nil; n = n.NextSibling() {
 		if h, ok := n.(*ast.Heading); ok && h.Level == 1 && h.HasChildren() {
@@ -177,7 +181,7 @@ func (t document) firstHeadline() ast.Node {
 	return nil
 }
 
-// childrenIfAll returns what is in a paragraph if all of it is of one kind, and else nil.
+// childrenIfAll returns the children of a paragraph if all of them have type T, and nil otherwise.
 func childrenIfAll[T ast.Node](t document, paragraph ast.Node) (all []T) {
 	if paragraph == nil || paragraph.Kind() != ast.KindParagraph {
 		return nil
@@ -192,7 +196,7 @@ func childrenIfAll[T ast.Node](t document, paragraph ast.Node) (all []T) {
 	return all
 }
 
-// isProse reports whether a node is a paragraph with more than pictures or links.
+// isProse reports whether a node is a paragraph that contains more than just images or just links.
 func (t document) isProse(n ast.Node) bool {
 	return n != nil && n.Kind() == ast.KindParagraph && childrenIfAll[*ast.Image](t, n) == nil && childrenIfAll[*ast.Link](t, n) == nil && t.plainText(n) != ""
 }

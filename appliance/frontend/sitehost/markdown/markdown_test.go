@@ -35,7 +35,8 @@ func TestRenderArticle_Layout(t *testing.T) {
 	}
 }
 
-// pathologicalInputs are texts that take parsers of Markdown long, or much memory, by how often their part is repeated.
+// pathologicalInputs returns documents that make Markdown parsers slow or use much memory. n is the
+// number of times that the pattern of each is repeated.
 func pathologicalInputs(n int) map[string]string {
 	r := strings.Repeat
 	return map[string]string{
@@ -66,7 +67,7 @@ func TestRenderArticle_EnforcesCostLimits(t *testing.T) {
 	}
 }
 
-// Rule: no text brings an element, an attribute or a script of its own into a page.
+// FuzzMarkdown checks that no document can inject its own element, attribute or script into a page.
 func FuzzMarkdown(f *testing.F) {
 	for _, text := range pathologicalInputs(3) {
 		f.Add(text)

@@ -8,23 +8,24 @@ import (
 	"time"
 )
 
-const maxSummaryChars = 200 // letters of a title or description
+const maxSummaryChars = 200 // maximum characters of a title or description
 
-// Summary is what the beginning of a page says of it.
+// Summary is the metadata that is extracted from the beginning of a page.
 type Summary struct {
 	Title, Description, MenuLabel string
-	// Lang is what it says, Guessed what it seems.
+	// Lang is the language that the page declares, and GuessedLang is the language that its text
+	// suggests.
 	Lang, GuessedLang, Colour string
 	Date                      time.Time
 	Unlisted                  bool
 }
 
-// Size is what it takes in memory, in bytes.
+// Size returns the approximate memory use of the summary in bytes.
 func (s Summary) Size() int { return 200 + len(s.Title) + len(s.Description) + len(s.MenuLabel) }
 
 var htmlTitlePattern = regexp.MustCompile(`(?is)<title[^>]*>(.*?)</title`)
 
-// SummarizeHTML is Summary for a page that is HTML already.
+// SummarizeHTML is like Renderer.Summarize for an HTML page.
 func SummarizeHTML(source, name string) Summary {
 	s := Summary{Date: DateFromName(name)}
 	if m := htmlTitlePattern.FindStringSubmatch(source); m != nil {
@@ -33,7 +34,8 @@ func SummarizeHTML(source, name string) Summary {
 	return s
 }
 
-// Summarize reads the beginning of a text, which is that of a file with a name.
+// Summarize extracts the metadata from the beginning of a Markdown document. name is the name of
+// its file.
 func (m *Renderer) Summarize(source, name string) Summary {
 	settings, source := cutFrontMatter(source)
 	s := Summary{Title: settings.title(), Description: settings.description(), MenuLabel: shortenLine(settings.menuLabel()), Lang: settings.lang(), GuessedLang: guessLang(source),
@@ -52,7 +54,8 @@ func (m *Renderer) Summarize(source, name string) Summary {
 	return s
 }
 
-// shortenLine makes one short line of a text, which holds on to no other.
+// shortenLine collapses white space and truncates text to one short line. The result does not share
+// memory with text.
 func shortenLine(text string) string {
 	text = strings.Join(strings.Fields(text), " ")
 	if runes := []rune(text); len(runes) > maxSummaryChars {

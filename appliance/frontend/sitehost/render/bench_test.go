@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// BenchmarkAnswers asks over a real connection; the figure includes the asker's share of the processor.
-// net/http's server of files is the floor.
+// BenchmarkAnswers sends requests over a real connection, so the result includes the CPU time of
+// the client. The file server of net/http is the baseline.
 func BenchmarkAnswers(b *testing.B) {
 	all := starterFiles(b, "club", "Choir", nil)
 	all["static.html"] = strings.Repeat("<p>The hens are out and about, and the eggs are fresh.</p>\n", 70)

@@ -7,17 +7,18 @@ import (
 	"redhen/provision/ident"
 )
 
-// cacheKey names something that was worked out from a site. It names all that went into it, so
-// nothing in the cache is ever out of date.
+// cacheKey identifies a value that was computed from a site. It includes all inputs of the
+// computation, so a cached value is never stale.
 type cacheKey struct {
 	site ident.ShardID
-	// kind it is, of which version of a file or digest of a folder, and for which address
+	// The kind of value, the file version or folder digest that it was computed from, and the path
+	// or URL that it is for.
 	kind, version, path string
 }
 
-// cacheable is what can be kept.
+// cacheable is a value that can be cached.
 type cacheable interface {
-	// Size is about how many bytes it holds on to.
+	// Size returns the approximate number of bytes that the value retains.
 	Size() int
 }
 
@@ -27,24 +28,24 @@ type cacheEntry struct {
 	size  int
 }
 
-// cacheEntryOverhead is about what an entry takes beside its value.
+// cacheEntryOverhead is the approximate size of a cache entry without its value.
 const cacheEntryOverhead = 400
 
-// lruCache keeps what was asked for last.
+// lruCache is a least-recently-used cache with a size limit.
 type lruCache struct {
-	maxBytes int // bytes
+	maxBytes int // maximum total size
 
-	mu        sync.Mutex // guards what follows
+	mu        sync.Mutex // guards the fields below
 	usedBytes int
 	byKey     map[cacheKey]*list.Element
-	order     list.List // of kept, the last used in front
+	order     list.List // of cacheEntry, most recently used first
 }
 
 func newLRUCache(maxBytes int) *lruCache {
 	return &lruCache{maxBytes: maxBytes, byKey: map[cacheKey]*list.Element{}}
 }
 
-// get returns nil for what is not there.
+// get returns the cached value for k, or nil if there is none.
 func (c *lruCache) get(k cacheKey) cacheable {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-const maxFeedEntries = 20 // dated pages; those of more than maxCachedFileBytes bytes come without their text
+const maxFeedEntries = 20 // pages larger than maxCachedFileBytes appear without their content
 
-// atomFeed is a feed as RFC 4287 has it.
+// atomFeed is an Atom feed as defined in RFC 4287.
 type atomFeed struct {
 	XMLName  xml.Name    `xml:"http://www.w3.org/2005/Atom feed"`
 	Lang     string      `xml:"xml:lang,attr,omitempty"`
@@ -44,7 +44,8 @@ type atomHTML struct {
 	HTML string `xml:",chardata"`
 }
 
-// respondWithFeed answers with the newest dated pages. A site that has none has no feed.
+// respondWithFeed responds with a feed of the newest dated pages. A site without dated pages has no
+// feed.
 func (e *siteView) respondWithFeed(ctx context.Context) (response, error) {
 	o, err := e.loadOutline(ctx)
 	if err != nil {
@@ -85,8 +86,8 @@ func (e *siteView) feedEntry(ctx context.Context, l outlineEntry, baseURL, lang 
 	return entry, err
 }
 
-// atomID names a page alike at every house and under every name of the site, so that no reader shows it
-// twice: a UUID of version 8 (RFC 9562).
+// atomID returns the Atom ID of a page, a version 8 UUID (RFC 9562). The ID is the same at every
+// house and under every host name of the site, so that feed readers do not show a page twice.
 func (e *siteView) atomID(urlPath string) string {
 	b := sha256.Sum256(fmt.Appendf(nil, "%d/%s", uint64(e.visit.Site.ID), urlPath))
 	b[6], b[8] = b[6]&0x0f|0x80, b[8]&0x3f|0x80

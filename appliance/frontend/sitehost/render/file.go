@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	maxCachedFileBytes = 64 << 10 // of a file whose bytes stay in memory
-	maxGzipFileBytes   = 4 << 20  // of a file that is packed; that is done once
+	maxCachedFileBytes = 64 << 10 // largest file whose content is cached in memory
+	maxGzipFileBytes   = 4 << 20  // largest file that is compressed, which happens once
 )
 
-// respondWithFile answers with a file as it is.
+// respondWithFile responds with the unmodified content of a file.
 func (e *siteView) respondWithFile(ctx context.Context, n dirEntry) (response, error) {
 	limit, sem := int64(maxCachedFileBytes), semaphore(nil)
 	if media, _ := mediaTypeByName(n.path); isCompressible(media) && n.size > maxCachedFileBytes && n.size <= maxGzipFileBytes {
@@ -28,7 +28,7 @@ func (e *siteView) respondWithFile(ctx context.Context, n dirEntry) (response, e
 		return response{responseBody: b}, err
 	}
 	f, err := e.openFile(ctx, n)
-	if err == nil && !f.IsLocal() { // once the status is sent, nobody can be told that the bytes are out of reach
+	if err == nil && !f.IsLocal() { // probe first: after the status is sent, unreachable content cannot be reported
 		if _, err = f.ReadAt(make([]byte, 1), 0); err != nil {
 			f.Close()
 			return response{}, err
@@ -37,7 +37,7 @@ func (e *siteView) respondWithFile(ctx context.Context, n dirEntry) (response, e
 	return response{responseBody: b, file: f}, err
 }
 
-// loadBody reads a file up to a limit.
+// loadBody reads at most limit bytes of a file, and builds the body from them.
 func (e *siteView) loadBody(ctx context.Context, n dirEntry, limit int64) (*responseBody, error) {
 	fingerprint, info, err := e.fs.StatWithFingerprint(ctx, e.visit.RootDir()+n.path)
 	if err != nil {
@@ -64,10 +64,11 @@ func (e *siteView) loadBody(ctx context.Context, n dirEntry, limit int64) (*resp
 	return b, nil
 }
 
-// declaredCharsetPattern finds the coding that HTML, CSS or XML name for themselves.
+// declaredCharsetPattern matches the charset that an HTML, CSS or XML file declares.
 var declaredCharsetPattern = regexp.MustCompile(`(?i)(?:<meta[^>]+charset\s*=|^@charset|<\?xml[^>]+encoding\s*=)\s*["']?([\w-]+)`)
 
-// charsetParam returns the parameter that has browsers read a text as it was meant.
+// charsetParam returns the Content-Type parameter that makes browsers decode a text correctly. It
+// returns "" for media types that are not text.
 func charsetParam(media string, text []byte) string {
 	if !strings.HasPrefix(media, "text/") && !strings.HasSuffix(media, "xml") {
 		return ""
@@ -75,12 +76,12 @@ func charsetParam(media string, text []byte) string {
 	c := detectCharset(text)
 	if m := declaredCharsetPattern.FindSubmatch(text[:min(len(text), 1024)]); m != nil && !c.HasBOM && !strings.HasPrefix(strings.ToLower(c.Name), "utf-") &&
 		!bytes.HasPrefix(bytes.ToLower(m[1]), []byte("utf")) {
-		return "; charset=" + string(m[1]) // its word is better than our guess
+		return "; charset=" + string(m[1]) // the declaration is more reliable than a guess
 	}
 	return "; charset=" + c.Name
 }
 
-// detectCharset judges a text by where it has letters that ASCII has not.
+// detectCharset detects the charset of a text from a sample around its first non-ASCII character.
 func detectCharset(text []byte) textcharset.Encoding {
 	const sampleBytes = 32 << 10
 	if first := bytes.IndexFunc(text, func(r rune) bool { return r >= utf8.RuneSelf || r == 0 }); first > sampleBytes/2 {
@@ -89,7 +90,8 @@ func detectCharset(text []byte) textcharset.Encoding {
 	return textcharset.Detect(text[:min(len(text), sampleBytes)])
 }
 
-// readText returns the beginning of a text in UTF-8, with one kind of line end.
+// readText returns at most the first limit bytes of a text file, converted to UTF-8 with "\n" line
+// endings.
 func (e *siteView) readText(ctx context.Context, n dirEntry, limit int64) (string, error) {
 	b, err := e.readPrefix(ctx, n, limit)
 	text := strings.ReplaceAll(detectCharset(b).Decode(b), "\r\n", "\n")

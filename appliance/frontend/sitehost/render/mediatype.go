@@ -13,8 +13,9 @@ const (
 	mediaTypeAtom = "application/atom+xml"
 )
 
-// mediaTypeByName returns the media type that browsers want for a name, false when it says nothing. The
-// tables of the machine are not asked: every house answers alike.
+// mediaTypeByName returns the media type that browsers expect for a file name. It reports false if
+// the name does not determine a type. It does not consult the MIME tables of the system, so that
+// every house responds alike.
 func mediaTypeByName(name string) (string, bool) {
 	switch ext := strings.ToLower(path.Ext(name)); ext {
 	case ".html", ".htm":

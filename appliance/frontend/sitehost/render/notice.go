@@ -11,10 +11,10 @@ import (
 	"redhen/appliance/frontend/sitehost/markdown"
 )
 
-// noticePage is a page of our own, in the visitor's language.
+// noticePage is a message page that the renderer generates, in the visitor's language.
 type noticePage struct {
 	Title, Text string
-	// ShowHomeLink offers the way to the first page.
+	// ShowHomeLink adds a link to the home page.
 	ShowHomeLink bool
 }
 
@@ -22,6 +22,7 @@ func (p *Renderer) noticeResponse(v site.Visit, status int, n noticePage) respon
 	return response{responseBody: p.executeLayout(n.applyTo(&pageData{SiteTitle: v.Site.Title, StyleURL: p.defaultStyleURL(v.BasePath)}, v)), status: status}
 }
 
+// applyTo fills in s with the notice and returns s.
 func (n noticePage) applyTo(s *pageData, v site.Visit) *pageData {
 	s.Translator, s.Lang, s.Title = v.Translator, v.Translator.Lang(), n.Title
 	head := `<p class="lead">` + html.EscapeString(n.Text) + "</p>\n"
@@ -32,7 +33,8 @@ func (n noticePage) applyTo(s *pageData, v site.Visit) *pageData {
 	return s
 }
 
-// respondNotFound answers for an address that has nothing: with the site's page for that, or with ours.
+// respondNotFound responds to a path that does not exist, with the site's own 404 page or else with
+// a generated one.
 func (e *siteView) respondNotFound(ctx context.Context) (a response, err error) {
 	root, err := e.listFolder(ctx, e.root)
 	if err != nil {
@@ -46,7 +48,7 @@ func (e *siteView) respondNotFound(ctx context.Context) (a response, err error) 
 	v := e.visit
 	a.responseBody, err = cachedFromListings(e, cacheKey{kind: "missing " + v.Translator.Lang(), version: e.root.version, path: v.BasePath + "\x00" + v.Site.Title}, func() (*responseBody, error) {
 		s := &pageData{SiteTitle: v.Site.Title, StyleURL: e.defaultStyleURL(v.BasePath)}
-		if index, _ := root.findIndex(); index.isMarkdown() { // a style of another kind of site does not know our page
+		if index, _ := root.findIndex(); index.isMarkdown() { // the stylesheet of any other kind of site does not fit the generated page
 			var err error
 			if s, _, err = e.basePageData(ctx, markdown.Summary{}, "404"); err != nil {
 				return nil, err
@@ -58,7 +60,8 @@ func (e *siteView) respondNotFound(ctx context.Context) (a response, err error) 
 	return a, err
 }
 
-// respondNoHomePage answers for a site without a first page, with the pages that it has.
+// respondNoHomePage responds for a site that has no home page, with a list of the pages that it
+// has.
 func (e *siteView) respondNoHomePage(ctx context.Context) (response, error) {
 	o, err := e.loadOutline(ctx)
 	if err != nil {

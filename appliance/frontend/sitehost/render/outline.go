@@ -11,12 +11,13 @@ import (
 	"redhen/appliance/frontend/sitehost/markdown"
 )
 
-// How much of a site menus, lists and the feed know: the upper folders first, and in each the last names.
+// Limits on how much of a site the menus, lists and feed cover. Folders closer to the root come
+// first, and within a folder the names that sort last.
 const (
-	maxOutlinePages    = 1000 // pages
+	maxOutlinePages    = 1000
 	maxOutlineFolders  = 200
-	maxSummaryBytes    = 4 << 10 // bytes of each page
-	maxConcurrentReads = 8       // pages that are read at once: they may be at another house
+	maxSummaryBytes    = 4 << 10 // bytes of each page that are read for its summary
+	maxConcurrentReads = 8       // pages are read in parallel, because they may be at another house
 )
 
 func (e *siteView) loadSummary(ctx context.Context, n dirEntry) (markdown.Summary, error) {
@@ -32,23 +33,24 @@ func (e *siteView) loadSummary(ctx context.Context, n dirEntry) (markdown.Summar
 	})
 }
 
-// outlineEntry is a page, or a folder with pages in it.
+// outlineEntry is a page, or a folder that contains pages, in the outline of a site.
 type outlineEntry struct {
 	markdown.Summary
 	urlPath string
-	// file is empty for a folder without an index.
+	// file is empty for a folder without an index page.
 	file dirEntry
 }
 
-// parentPath returns the address of the folder in whose list it stands.
+// parentPath returns the URL path of the folder whose list contains the entry.
 func (l outlineEntry) parentPath() string {
 	return l.urlPath[:strings.LastIndexByte(strings.TrimSuffix(l.urlPath, "/"), '/')+1]
 }
 
-// siteOutline is the pages of a site.
+// siteOutline lists the pages of a site.
 type siteOutline struct {
 	home markdown.Summary
-	// pages has all others: first the dated ones, the newest first, then the rest by their names.
+	// pages holds all pages except the home page. Dated pages come first, newest first, and the
+	// rest follow by name.
 	pages []outlineEntry
 }
 
@@ -59,7 +61,7 @@ func (o *siteOutline) Size() (n int) {
 	return n
 }
 
-// datedPages returns the dated pages below the address of a folder.
+// datedPages returns the dated pages below the URL path of a folder.
 func (o *siteOutline) datedPages(below string) (pages []outlineEntry) {
 	for _, l := range o.pages {
 		if !l.Date.IsZero() && strings.HasPrefix(l.urlPath, below) && l.urlPath != below {
@@ -69,7 +71,7 @@ func (o *siteOutline) datedPages(below string) (pages []outlineEntry) {
 	return pages
 }
 
-// undatedPages returns the other pages of a folder, and its folders.
+// undatedPages returns the undated pages and subfolders that are directly in a folder.
 func (o *siteOutline) undatedPages(in string) (pages []outlineEntry) {
 	for _, l := range o.pages {
 		if l.Date.IsZero() && l.parentPath() == in {
@@ -124,7 +126,8 @@ func (e *siteView) findPages(ctx context.Context) (pages []outlineEntry, err err
 	return pages, nil
 }
 
-// newOutline gives pages a title that have none, and adds the folders that they are in.
+// newOutline builds the outline of the pages. It gives a title to pages that have none, and adds
+// the folders that contain the pages.
 func newOutline(pages []outlineEntry) *siteOutline {
 	o, known := &siteOutline{}, map[string]bool{"": true}
 	for _, l := range pages {
@@ -141,7 +144,7 @@ func newOutline(pages []outlineEntry) *siteOutline {
 		}
 		name := strings.TrimSuffix(l.urlPath[len(l.parentPath()):], "/")
 		if l.Title = cmp.Or(l.Title, markdown.TitleFromName(name)); l.Date.IsZero() && l.file.path != "" {
-			l.Date = markdown.DateFromName(name) // a folder for each piece of news, with its pictures
+			l.Date = markdown.DateFromName(name) // a news item may be a dated folder with its images
 		}
 		o.pages = append(o.pages, l)
 		if in := l.parentPath(); !known[in] && !known[strings.TrimSuffix(in, "/")] {

@@ -17,12 +17,13 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// A headline with more letters, or with a word that has, is set smaller.
+// A headline is shown in a smaller font if it has more than longHeadlineChars characters, or
+// contains a word of more than longWordChars characters.
 const longHeadlineChars, longWordChars = 28, 13
 
 const (
 	maxMenuItems     = 7 // pages that the menu shows at once
-	maxHomeNewsItems = 3 // dated pages of other folders that the first page shows
+	maxHomeNewsItems = 3 // dated pages from other folders that the home page shows
 )
 
 //go:embed page.html
@@ -30,32 +31,33 @@ var layoutSource string
 
 func newLayout() *template.Template { return template.Must(template.New("page").Parse(layoutSource)) }
 
-// pageData is what the layout shows.
+// pageData is the data of the page layout template.
 type pageData struct {
 	Translator                      *i18n.Translator
 	Lang, Colour                    string
 	SiteTitle, Title, Description   string
 	StyleURL, IconURL, FeedURL      string
-	CanonicalURL, PreviewImage      string // whole, for messengers
+	CanonicalURL, PreviewImage      string // absolute URLs for link previews in messaging apps
 	Menu, OverflowMenu              []linkItem
 	Date                            linkItem
 	Preamble, Headline, Intro, Body template.HTML
-	HasLongHeadline                 bool // the headline is
-	IsSubpage                       bool // it is not the first page
+	HasLongHeadline                 bool // the headline needs a smaller font
+	IsSubpage                       bool // the page is not the home page
 	ListTitle                       string
 	List                            []linkItem
 	OlderNewsLink                   linkItem
 }
 
-// linkItem is a link in the menu or in a list.
+// linkItem is a link in the menu or in a list of pages.
 type linkItem struct {
 	Href, Title, Description string
-	// DisplayDate is for people, Stamp for programs.
+	// DisplayDate is the date for readers, and ISODate is the machine-readable date.
 	DisplayDate, ISODate string
 	IsCurrent            bool
 }
 
-// respondWithPage answers with a Markdown file as a page, or with the list of a folder.
+// respondWithPage responds with a Markdown file rendered as a page, or with the list of pages in a
+// folder.
 func (e *siteView) respondWithPage(ctx context.Context, n dirEntry, urlPath string) (response, error) {
 	if !n.isDir && n.size > markdown.MaxSourceBytes {
 		return e.respondWithPlainText(ctx, n)
@@ -71,7 +73,8 @@ func (e *siteView) respondWithPage(ctx context.Context, n dirEntry, urlPath stri
 	return response{responseBody: b}, err
 }
 
-// respondWithPlainText is for Markdown that is too long to be read whole.
+// respondWithPlainText responds with a Markdown file as plain text. It is for files that are too
+// large to be read into memory.
 func (e *siteView) respondWithPlainText(ctx context.Context, n dirEntry) (response, error) {
 	a, err := e.respondWithFile(ctx, n)
 	if err == nil {
@@ -82,6 +85,7 @@ func (e *siteView) respondWithPlainText(ctx context.Context, n dirEntry) (respon
 	return a, err
 }
 
+// executeLayout renders s with the layout template.
 func (p *Renderer) executeLayout(s *pageData) *responseBody {
 	s.HasLongHeadline = utf8.RuneCountInString(s.Title) > longHeadlineChars ||
 		slices.ContainsFunc(strings.Fields(s.Title), func(word string) bool { return utf8.RuneCountInString(word) > longWordChars })
@@ -123,7 +127,8 @@ func (e *siteView) buildPageData(ctx context.Context, n dirEntry, urlPath string
 	return s, nil
 }
 
-// setArticle puts an article on the sheet. Its HTML is the renderer's, which lets none of the text's through.
+// setArticle copies an article into the page data. Its HTML is trusted, because the Markdown
+// renderer lets no HTML from the source through.
 func (s *pageData) setArticle(a *markdown.Article, origin string) {
 	s.Preamble, s.Headline, s.Intro, s.Body = template.HTML(a.Preamble), template.HTML(a.Headline), template.HTML(a.Intro), template.HTML(a.Body)
 	if a.IsRawSource {
@@ -134,7 +139,8 @@ func (s *pageData) setArticle(a *markdown.Article, origin string) {
 	}
 }
 
-// basePageData returns a sheet with what all pages of the site have.
+// basePageData returns page data with the parts that all pages of the site share, and the outline
+// of the site.
 func (e *siteView) basePageData(ctx context.Context, own markdown.Summary, urlPath string) (*pageData, *siteOutline, error) {
 	o, err := e.loadOutline(ctx)
 	if err != nil {
@@ -160,16 +166,18 @@ func (e *siteView) basePageData(ctx context.Context, own markdown.Summary, urlPa
 	return s, o, nil
 }
 
+// defaultStyleURL returns the versioned URL of the default stylesheet below base.
 func (p *Renderer) defaultStyleURL(base string) string {
 	return base + defaultStylePath + "?v=" + p.defaultStyle.etag
 }
 
-// pageLang returns the language of a page; empty when nobody can tell.
+// pageLang returns the language of a page, or "" if it cannot be determined.
 func (o *siteOutline) pageLang(page markdown.Summary) string {
 	return cmp.Or(page.Lang, o.home.Lang, page.GuessedLang, o.home.GuessedLang)
 }
 
-// fillMenu has the first page, and the pages and folders beside it. A site of one page has none.
+// fillMenu fills in the menu with the home page and the top-level pages and folders. A site with a
+// single page has no menu.
 func (e *siteView) fillMenu(s *pageData, o *siteOutline, urlPath string) {
 	others := o.undatedPages("")
 	if len(others) == 0 && urlPath == "" {
@@ -185,8 +193,8 @@ func (e *siteView) fillMenu(s *pageData, o *siteOutline, urlPath string) {
 	}
 }
 
-// fillPageList lists what is in the folder of a page's name. The first page has the newest dated pages,
-// and all that no other list has.
+// fillPageList fills in the list of pages in the folder that has the same name as the page. The
+// home page lists the newest dated pages, and all dated pages that appear in no other list.
 func (e *siteView) fillPageList(s *pageData, o *siteOutline, urlPath string) {
 	if urlPath != "" {
 		dir := strings.TrimSuffix(urlPath, "/") + "/"
@@ -216,7 +224,7 @@ func (e *siteView) newLinkItem(s *pageData, l outlineEntry) linkItem {
 	return it
 }
 
-// loadArticle returns a Markdown file as HTML whose links begin with top.
+// loadArticle returns a Markdown file rendered as HTML, with links that start with baseURL.
 func (e *siteView) loadArticle(ctx context.Context, n dirEntry, baseURL, lang string) (*markdown.Article, error) {
 	k, sem := cacheKey{kind: "article " + lang, version: n.version, path: baseURL + "\x00" + n.path}, semaphore(nil)
 	if n.size > maxCachedFileBytes {

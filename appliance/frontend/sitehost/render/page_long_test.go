@@ -13,7 +13,7 @@ import (
 	"redhen/appliance/feature/site"
 )
 
-// Debian's python3-feedparser is what many feed readers are built on.
+// The test uses Debian's python3-feedparser, on which many feed readers are built.
 func TestFeed_ParsesWithFeedparser(t *testing.T) {
 	w := newTestEnv(t, fileContents{"index.md": "# Hens & <Co\n\nAll about the hens"})
 	w.get("").assertNotContains("feed.xml", "<nav")

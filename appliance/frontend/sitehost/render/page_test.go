@@ -28,7 +28,8 @@ func TestPage_MetadataMenuAndLists(t *testing.T) {
 	w.get("").assertContains(`href="/~eggs/STYLE.CSS"`, "<details>", ">Z<").assertNotContains("_style.css")
 }
 
-// Rule: in every language a starter shows the title as it was typed, and every link of it leads somewhere.
+// In every language, each starter template shows the title exactly as it was entered, and has no
+// broken links.
 func TestStarters_KeepTitleAndHaveNoBrokenLinks(t *testing.T) {
 	const title = `*Zoë* <b>&amp; [x](y) _a_ #1 \ {{lang}} #`
 	link := regexp.MustCompile(`(?:href|src)="(?:/~eggs/|#)([^"]*)"`)

@@ -1,5 +1,6 @@
-// Package render answers visitors with the files of a site: as they are, or, from Markdown, as pages
-// with a menu, lists and a feed.
+// Package render serves the files of a hosted website to visitors. It serves most files unchanged,
+// and renders Markdown files as pages with a menu, page lists and an Atom feed. The files of a site
+// are stored in a space, which is a replicated file tree.
 package render
 
 import (
@@ -14,19 +15,21 @@ import (
 	"redhen/appliance/frontend/sitehost/markdown"
 )
 
-// SiteFiles gives the space of a site to read. site.Sites is one.
+// SiteFiles provides read access to the space of a site. [site.Sites] implements it.
 type SiteFiles interface {
 	ReadOnlyView(site.Site) *space.FS
 }
 
-// Renderer is a site.Server for what lies in Visit.Top. It may be used from many goroutines.
+// Renderer is a [site.Server] for the files below [site.Visit.RootDir]. It is safe for concurrent
+// use.
 type Renderer struct {
 	files        SiteFiles
 	cache        *lruCache
 	markdown     *markdown.Renderer
 	layout       *template.Template
 	defaultStyle *responseBody
-	// A large file is in memory only while it has a place in reading; Markdown is parsed only with one in parsing.
+	// readSlots limits how many large files are in memory at once, and parseSlots limits how many
+	// Markdown files are parsed at once.
 	readSlots, parseSlots semaphore
 }
 
@@ -34,12 +37,13 @@ var _ site.Server = (*Renderer)(nil)
 
 const (
 	maxCacheBytes = 16 << 20
-	// A request begins anew when the space changed under it. After strictAttempts it is enough that
-	// nobody has published meanwhile: a file manager or an app may go on writing for hours.
+	// A request starts over if the space changed while it was being read. After strictAttempts
+	// attempts it is enough that nobody has published in the meantime, because a file manager or an
+	// app may keep writing for hours.
 	strictAttempts, maxAttempts = 3, 100
 )
 
-// New returns a press. One serves all sites of a box.
+// New returns a Renderer. A single Renderer serves all sites of a box.
 func New(files SiteFiles) *Renderer {
 	return &Renderer{
 		files: files, cache: newLRUCache(maxCacheBytes), markdown: markdown.New(), layout: newLayout(),
@@ -47,7 +51,7 @@ func New(files SiteFiles) *Renderer {
 	}
 }
 
-// ServeSite implements site.Server.
+// ServeSite implements [site.Server].
 func (p *Renderer) ServeSite(w http.ResponseWriter, r *http.Request, v site.Visit) {
 	a, err := p.buildResponse(r, v)
 	if err != nil {
@@ -58,7 +62,7 @@ func (p *Renderer) ServeSite(w http.ResponseWriter, r *http.Request, v site.Visi
 	a.send(w, r, v)
 }
 
-// buildResponse makes the answer from one version of the site.
+// buildResponse builds the response from one consistent version of the site.
 func (p *Renderer) buildResponse(r *http.Request, v site.Visit) (response, error) {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		return p.noticeResponse(v, http.StatusMethodNotAllowed, noticePage{Title: v.Translator.Translate("press.form"), Text: v.Translator.Translate("press.form.text"), ShowHomeLink: true}), nil
@@ -86,7 +90,7 @@ func (p *Renderer) buildResponse(r *http.Request, v site.Visit) (response, error
 	return response{}, errSiteChanged
 }
 
-// semaphore bounds how many do one thing at a time.
+// semaphore limits how many goroutines do something at the same time.
 type semaphore chan struct{}
 
 func (p semaphore) acquire(ctx context.Context) error {

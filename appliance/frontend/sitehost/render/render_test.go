@@ -189,8 +189,8 @@ func siteVersion(name string) fileContents {
 	return fileContents{"index.md": "# Home " + name + "\n\nText " + name, "about.md": "# About " + name, "news/2026-01-01-" + name + ".md": "# News " + name}
 }
 
-// Rule: wherever between the readings of a request a site is published, and wherever that is undone,
-// the answer is of one version, and so is what stays in memory.
+// A response, and everything that is cached for it, comes from a single version of the site. This
+// holds whenever a publish or its undo happens between the reads of the request.
 func TestRenderer_RequestSeesOneVersion(t *testing.T) {
 	w := newTestEnv(t, siteVersion("one"))
 	w.putFiles(site.DraftDir, siteVersion("two"))

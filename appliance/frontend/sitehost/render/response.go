@@ -18,23 +18,25 @@ import (
 )
 
 const (
-	minGzipBytes = 256 // bytes below which gzip saves nothing
-	maxRanges    = 8   // in one request; each may fetch a chunk
+	minGzipBytes = 256 // below this size, gzip saves nothing
+	maxRanges    = 8   // per request; each range may fetch a chunk
 )
 
-// responseBody is the bytes of an answer, or what is known of them.
+// responseBody is the content of a response, or only its metadata if the content is read from a
+// file.
 type responseBody struct {
 	mediaType string
-	// etag is the inside of the ETag. It follows from the bytes, so it is the same at every house, and
-	// after a publishing that left them as they were.
+	// etag is the ETag without quotes. It is derived from the content, so it is the same at every
+	// house and survives publishing the same content again.
 	etag string
-	// uncompressed is nil when they are read from the file each time; packed is nil when gzip does not pay.
+	// uncompressed is nil if the content is read from the file for each request. gzipped is nil if
+	// compression is not worthwhile.
 	uncompressed, gzipped []byte
 }
 
 func (b *responseBody) Size() int { return len(b.uncompressed) + len(b.gzipped) }
 
-// newGeneratedBody returns the body of a text that the press has made.
+// newGeneratedBody returns the body for a text that the renderer has generated.
 func newGeneratedBody(mediaType string, text []byte) *responseBody {
 	return &responseBody{mediaType: mediaType + "; charset=utf-8", etag: computeETag(text), uncompressed: bytes.Clone(text), gzipped: gzipIfSmaller(text)}
 }
@@ -44,30 +46,33 @@ func computeETag(b []byte) string {
 	return base64.RawURLEncoding.EncodeToString(sum[:15])
 }
 
+// gzipIfSmaller returns the gzip encoding of plain, or nil if plain is too short or shrinks by less
+// than a tenth.
 func gzipIfSmaller(plain []byte) []byte {
 	if len(plain) < minGzipBytes {
 		return nil
 	}
 	var b bytes.Buffer
 	w := gzip.NewWriter(&b)
-	w.Write(plain) // a buffer never fails
+	w.Write(plain) // writing to a buffer never fails
 	if w.Close(); b.Len() > len(plain)*9/10 {
 		return nil
 	}
 	return bytes.Clone(b.Bytes())
 }
 
-// response is all that is sent.
+// response is everything that is needed to send a response.
 type response struct {
 	*responseBody
-	// file is open when the body has no plain bytes.
+	// file is the open file to send if the body has no uncompressed bytes.
 	file *space.File
-	// status is zero when what was asked for is there.
+	// status is zero if the requested resource exists.
 	status int
-	// isRedirect says that it is at the address to.
+	// isRedirect means that the response is a permanent redirect to location.
 	isRedirect bool
 	location   string
-	// immutable says that this address never has anything else; variesByAccept, that it has for other programs.
+	// immutable means that the content at this URL never changes. variesByAccept means that the
+	// content depends on the Accept header.
 	immutable, variesByAccept bool
 }
 
@@ -106,11 +111,11 @@ func (a response) send(w http.ResponseWriter, r *http.Request, v site.Visit) {
 	}
 	h.Set("Content-Length", strconv.FormatInt(length, 10))
 	if w.WriteHeader(a.status); r.Method != http.MethodHead {
-		io.Copy(w, content) // whoever has left needs no word of it
+		io.Copy(w, content) // fails only if the client has disconnected
 	}
 }
 
-// selectEncoding takes the packed bytes or the plain ones.
+// selectEncoding selects the compressed or the uncompressed content, and sets the matching headers.
 func (a response) selectEncoding(h http.Header, r *http.Request) (content io.ReadSeeker, length int64, tag string) {
 	if a.gzipped != nil {
 		h.Add("Vary", "Accept-Encoding")
@@ -118,7 +123,7 @@ func (a response) selectEncoding(h http.Header, r *http.Request) (content io.Rea
 	switch {
 	case a.gzipped != nil && acceptsGzip(r) && r.Header.Get("Range") == "" && r.Header.Get("If-Match") == "":
 		h.Set("Content-Encoding", "gzip")
-		h.Set("Content-Length", strconv.Itoa(len(a.gzipped))) // ServeContent tells none beside an encoding
+		h.Set("Content-Length", strconv.Itoa(len(a.gzipped))) // ServeContent omits it for encoded content
 		return bytes.NewReader(a.gzipped), int64(len(a.gzipped)), a.etag + ".gz"
 	case a.file != nil:
 		return a.file, a.file.Info().Size, a.etag
@@ -126,20 +131,20 @@ func (a response) selectEncoding(h http.Header, r *http.Request) (content io.Rea
 	return bytes.NewReader(a.uncompressed), int64(len(a.uncompressed)), a.etag
 }
 
-// setCacheHeaders says who may keep the answer, and for how long.
+// setCacheHeaders sets the headers that control who may cache the response, and for how long.
 func (a response) setCacheHeaders(h http.Header, v site.Visit) {
 	isPublic := v.Site.Audience == circlestate.AudiencePublic && !v.IsDraft
 	cacheControl := "no-cache"
 	if a.immutable && a.status == 0 && !v.IsDraft {
 		cacheControl = "max-age=31536000, immutable"
 	}
-	if !isPublic || a.status != 0 { // what is missing is told in the visitor's words, and otherwise to makers
+	if !isPublic || a.status != 0 { // error pages depend on the visitor's language, and differ for editors
 		cacheControl = "private, " + cacheControl
 	}
 	h.Set("Cache-Control", cacheControl)
 	if !isPublic {
 		h.Set("X-Robots-Tag", "noindex")
-	} else if strings.HasPrefix(v.Path, wellKnownDir+"/") || v.Path == "/"+feedFileName { // pages elsewhere read these
+	} else if strings.HasPrefix(v.Path, wellKnownDir+"/") || v.Path == "/"+feedFileName { // pages on other origins read these
 		h.Set("Access-Control-Allow-Origin", "*")
 	}
 	if a.variesByAccept {

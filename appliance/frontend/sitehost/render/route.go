@@ -13,18 +13,19 @@ import (
 	"redhen/appliance/media/filetype"
 )
 
-// Addresses that the press answers itself.
+// Paths that the renderer handles itself.
 const (
 	defaultStylePath = "_style.css"
-	feedFileName     = "feed.xml" // unless the site has one
+	feedFileName     = "feed.xml" // generated unless the site has its own
 	wellKnownDir     = "/.well-known"
 )
 
-// isServed reports whether a name in a folder that is served is so, too. Those that begin with a dot or an
-// underscore are the makers' own, but for what the web or the programs that build sites have there.
+// isServed reports whether a name in a served folder is served too. Names that start with a dot or
+// an underscore are private to the site's editors, except for those that web standards or site
+// generators use.
 func isServed(dir, name string) bool {
 	switch {
-	case dir == wellKnownDir && strings.EqualFold(name, "acme-challenge"): // certificates are the boxes' matter
+	case dir == wellKnownDir && strings.EqualFold(name, "acme-challenge"): // the boxes handle certificates themselves
 		return false
 	case name[0] == '.':
 		return space.Join(dir, name) == wellKnownDir
@@ -34,7 +35,8 @@ func isServed(dir, name string) bool {
 	return !filetype.IsSystemFile(name)
 }
 
-// isBuildAssetName reports whether Next, Nuxt, Astro, SvelteKit, Sphinx, Vite or apps for webxdc give a name to what their pages need.
+// isBuildAssetName reports whether name is one that Next, Nuxt, Astro, SvelteKit, Sphinx, Vite or
+// webxdc apps use for the assets of their pages.
 func isBuildAssetName(name string) bool {
 	switch name {
 	case "_next", "_nuxt", "_astro", "_app", "_static", "_images", "__external":
@@ -43,7 +45,8 @@ func isBuildAssetName(name string) bool {
 	return strings.HasSuffix(name, ".js") && (strings.HasPrefix(name, "_commonjs") || strings.HasPrefix(name, "_plugin-"))
 }
 
-// findPage returns the file that is the page of a name without its ending.
+// findPage returns the file that serves a name: the file with exactly that name, or else one with
+// an added HTML or Markdown extension.
 func (f *folder) findPage(name string) (dirEntry, bool) {
 	return f.firstFile(name, name+".html", name+".htm", name+".md", name+".markdown")
 }
@@ -64,8 +67,9 @@ func (n dirEntry) isPage() bool {
 	return n.isMarkdown() || !n.isDir && (n.extension() == ".html" || n.extension() == ".htm")
 }
 
-// canonicalPath returns where an entry of the folder is found, from the top of the site and without the first
-// slash: a folder with a slash at its end, a page without its ending unless that leads to something else.
+// canonicalPath returns the canonical URL path of an entry of the folder, relative to the root of
+// the site and without a leading slash. The path of a folder ends with a slash. The path of a page
+// omits the extension, unless the shorter path leads to something else.
 func (f *folder) canonicalPath(n dirEntry) string {
 	if n.isDir {
 		return (n.path + "/")[1:]
@@ -79,15 +83,15 @@ func (f *folder) canonicalPath(n dirEntry) string {
 	return n.path[1:]
 }
 
-// equalIgnoringCase goes by the rule of folder.get.
+// equalIgnoringCase reports whether two names are equal under the case folding of folder.lookup.
 func equalIgnoringCase(a, b string) bool {
 	return strings.Map(unicode.ToLower, a) == strings.Map(unicode.ToLower, b)
 }
 
-// escapePath returns an address as it stands in a link.
+// escapePath escapes a URL path for use in a link.
 func escapePath(urlPath string) string { return (&url.URL{Path: urlPath}).EscapedPath() }
 
-// findFolder returns the folder of a clean path; an empty one when there is none.
+// findFolder returns the folder at a cleaned path, or an empty folder if there is none.
 func (e *siteView) findFolder(ctx context.Context, dir string) (*folder, error) {
 	f, err := e.listFolder(ctx, e.root)
 	for name := range strings.SplitSeq(dir[1:], "/") {
@@ -99,7 +103,7 @@ func (e *siteView) findFolder(ctx context.Context, dir string) (*folder, error) 
 	return f, err
 }
 
-// route looks for what a request asks for.
+// route builds the response for the requested path.
 func (e *siteView) route(ctx context.Context, r *http.Request) (response, error) {
 	p, err := space.Clean(e.visit.Path)
 	if err != nil {
@@ -135,11 +139,12 @@ func (e *siteView) route(ctx context.Context, r *http.Request) (response, error)
 	return e.respondNotFound(ctx)
 }
 
-// respondWithEntry answers with a file, or leads to its address.
+// respondWithEntry responds with a file, or redirects to its canonical path.
 func (e *siteView) respondWithEntry(ctx context.Context, r *http.Request, in *folder, n dirEntry, requested string) (a response, err error) {
 	urlPath := in.canonicalPath(n)
 	isCanonical := !strings.HasSuffix(e.visit.Path, "/") && equalIgnoringCase("/"+urlPath, requested)
-	// Who names the ending of a Markdown file and wants no page is a script, and means its text.
+	// A client that requests a Markdown file with its extension and does not accept HTML is a
+	// script that wants the source.
 	hasMarkdownExt := n.isMarkdown() && strings.EqualFold(path.Ext(requested), n.extension())
 	switch {
 	case hasMarkdownExt && !strings.Contains(r.Header.Get("Accept"), "text/html"):
@@ -161,7 +166,7 @@ func (e *siteView) respondWithFileOrPage(ctx context.Context, n dirEntry, urlPat
 	return e.respondWithFile(ctx, n)
 }
 
-// respondWithFolder answers with the index of a folder, else with a list of its pages.
+// respondWithFolder responds with the index page of a folder, or else with a list of its pages.
 func (e *siteView) respondWithFolder(ctx context.Context, dir dirEntry, urlPath string) (response, error) {
 	f, err := e.listFolder(ctx, dir)
 	if err != nil {

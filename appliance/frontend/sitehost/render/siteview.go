@@ -11,30 +11,32 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// errSiteChanged: the site is no longer what the request began to read.
+// errSiteChanged means that the site has changed since the request began to read it.
 var errSiteChanged = errors.New("the site changed meanwhile")
 
-// siteView is one version of a site, as one request reads it.
+// siteView is one version of a site, as read by one request.
 //
-// A space is read by paths, and what they lead to may change between two readings. A file tells its
-// version, so it is known at once whether it is the one that was meant. A list does not: it counts, with
-// all that follows from it, only when the whole space has the same digest afterwards as before. The
-// digest of the top folder would not do, since a publishing that is undone brings it back.
+// A space is read by path, and the target of a path may change between two reads. A file reports
+// its version, so a mismatch is detected immediately. A directory listing has no such check. A
+// listing, and everything derived from it, is therefore valid only if the digest of the whole space
+// is the same before and after the reads. The digest of the site's root folder would not be enough,
+// because undoing a publish restores that digest.
 type siteView struct {
 	*Renderer
 	fs    *space.FS
 	visit site.Visit
 	// spaceDigest is the digest of the space when the request began.
 	spaceDigest catalog.Digest
-	// root has no path when there is no such folder.
+	// root is the root folder of the site. Its path is empty if the folder does not exist.
 	root dirEntry
-	// unvalidated is what this request has worked out from lists, and confirm will keep.
+	// unvalidated holds the values that this request has computed from listings. validate adds them
+	// to the cache.
 	unvalidated map[cacheKey]cacheable
 }
 
-// dirEntry is a file or a folder of an edition.
+// dirEntry is a file or folder in a siteView.
 type dirEntry struct {
-	// path is from the top of the site: "/" or "/a/b".
+	// path is relative to the root of the site, such as "/" or "/a/b".
 	path string
 	// version is the version of a file, or the digest of a folder.
 	version string
@@ -69,7 +71,9 @@ func (e *siteView) statSiteRoot(ctx context.Context) (dirEntry, error) {
 	return newDirEntry("/", info), err
 }
 
-// validate returns errSiteChanged unless all that was read is of one version; when it is not strict, of one publishing.
+// validate returns errSiteChanged unless everything that was read belongs to one version of the
+// space. If strict is false, it is enough that the site was not published in the meantime. Values
+// are cached only if the space is unchanged.
 func (e *siteView) validate(ctx context.Context, strict bool) error {
 	if len(e.unvalidated) == 0 {
 		return nil
@@ -93,7 +97,8 @@ func (e *siteView) validate(ctx context.Context, strict bool) error {
 	return err
 }
 
-// cachedFromListings returns what is kept under a key, or else works it out.
+// cachedFromListings returns the cached value for k, or else calls compute. It is for values that
+// are derived from directory listings, which enter the cache only after validate.
 func cachedFromListings[T cacheable](e *siteView, k cacheKey, compute func() (T, error)) (T, error) {
 	k.site = e.visit.Site.ID
 	if value, ok := e.cache.get(k).(T); ok {
@@ -112,8 +117,8 @@ func cachedFromListings[T cacheable](e *siteView, k cacheKey, compute func() (T,
 	return value, err
 }
 
-// cachedFromFile is cachedFromListings for what follows from one version of a file. It may be called from many
-// goroutines. If there are places, the work waits for one.
+// cachedFromFile is like cachedFromListings for a value that is derived from one version of a file.
+// It is safe for concurrent use. If sem is not nil, compute runs only while a slot of sem is held.
 func cachedFromFile[T cacheable](ctx context.Context, e *siteView, k cacheKey, sem semaphore, compute func() (T, error)) (zero T, err error) {
 	k.site = e.visit.Site.ID
 	if sem != nil && e.cache.get(k) == nil {
@@ -132,11 +137,11 @@ func cachedFromFile[T cacheable](ctx context.Context, e *siteView, k cacheKey, s
 	return value, err
 }
 
-// folder is what may be served of a folder.
+// folder holds the entries of a folder that may be served.
 type folder struct {
 	entries []dirEntry
-	// byName has their places by their names, and by those in small letters: a site from Windows or a Mac
-	// names its files in any case.
+	// byName maps names, and their lower-case forms, to indexes in entries. A site made on Windows
+	// or a Mac may refer to its files in any case.
 	byName map[string]int
 }
 
@@ -147,7 +152,8 @@ func (f *folder) Size() (n int) {
 	return n
 }
 
-// lookup returns an entry without a path when nothing has the name.
+// lookup returns the entry with the given name, ignoring case if there is no exact match. If there
+// is none, the path of the result is empty.
 func (f *folder) lookup(name string) dirEntry {
 	i, ok := f.byName[name]
 	if !ok {
@@ -158,7 +164,7 @@ func (f *folder) lookup(name string) dirEntry {
 	return f.entries[i]
 }
 
-// firstFile returns the first of the names that is a file.
+// firstFile returns the entry for the first of the names that is a file.
 func (f *folder) firstFile(names ...string) (dirEntry, bool) {
 	for _, name := range names {
 		if n := f.lookup(name); n.path != "" && !n.isDir {
@@ -168,7 +174,7 @@ func (f *folder) firstFile(names ...string) (dirEntry, bool) {
 	return dirEntry{}, false
 }
 
-// listFolder reads a folder; what is none is empty.
+// listFolder lists a folder. It returns an empty folder if dir is not a folder.
 func (e *siteView) listFolder(ctx context.Context, dir dirEntry) (*folder, error) {
 	if !dir.isDir {
 		return &folder{}, nil
@@ -190,7 +196,7 @@ func (e *siteView) listFolder(ctx context.Context, dir dirEntry) (*folder, error
 	})
 }
 
-// openFile opens the very version that was listed.
+// openFile opens exactly the version of the file that was listed, or returns errSiteChanged.
 func (e *siteView) openFile(ctx context.Context, n dirEntry) (*space.File, error) {
 	f, err := e.fs.Open(ctx, e.visit.RootDir()+n.path)
 	if err != nil {
@@ -203,7 +209,7 @@ func (e *siteView) openFile(ctx context.Context, n dirEntry) (*space.File, error
 	return f, nil
 }
 
-// readPrefix returns the first bytes of a file, up to a limit.
+// readPrefix returns at most the first limit bytes of a file.
 func (e *siteView) readPrefix(ctx context.Context, n dirEntry, limit int64) ([]byte, error) {
 	f, err := e.openFile(ctx, n)
 	if err != nil {
@@ -215,7 +221,8 @@ func (e *siteView) readPrefix(ctx context.Context, n dirEntry, limit int64) ([]b
 	return b, err
 }
 
-// mapChangeError is for errors about something that was there a moment ago.
+// mapChangeError returns errSiteChanged if err says that a path which existed a moment ago is gone
+// or has another type. Otherwise it returns err.
 func mapChangeError(err error) error {
 	if errors.Is(err, space.ErrNotFound) || errors.Is(err, space.ErrNotDirectory) || errors.Is(err, space.ErrIsDirectory) {
 		return errSiteChanged

@@ -23,14 +23,14 @@ import (
 
 type fileContents = map[string]string
 
-// testEnv is one site in a real catalog, and a press for it.
+// testEnv is one site in a real catalog, together with a Renderer for it.
 type testEnv struct {
 	testing.TB
 	store    *spacetest.Store
 	editorFS *space.FS
 	renderer *Renderer
 	visit    site.Visit
-	// beforeRead is called before each reading of names by the press.
+	// beforeRead is called before each Stat or List call of the renderer.
 	beforeRead func()
 }
 
@@ -46,6 +46,7 @@ func (w *testEnv) ReadOnlyView(site.Site) *space.FS {
 	return space.New(space.Config{Store: hookedStore{w.store, w}, ReadOnly: true})
 }
 
+// hookedStore is a store that calls the beforeRead hook of the test environment.
 type hookedStore struct {
 	*spacetest.Store
 	w *testEnv
@@ -81,7 +82,7 @@ func (w *testEnv) move(from, to string) {
 	w.must(w.editorFS.Move(w.Context(), from, to, space.MoveOptions{Overwrite: true}))
 }
 
-// ServeHTTP is what the gate does for somebody who may see the site.
+// ServeHTTP does what package access does for a visitor who may see the site.
 func (w *testEnv) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	v := w.visit
 	v.Path = "/" + strings.TrimPrefix(r.URL.Path, v.BasePath)
@@ -94,7 +95,8 @@ type testResponse struct {
 	requestLine string
 }
 
-// sendRequest sends a request for an address below the top of the site; headers are pairs of name and value.
+// sendRequest sends a request for a path relative to the root of the site. headers are pairs of
+// name and value.
 func (w *testEnv) sendRequest(method, address string, headers ...string) testResponse {
 	u, err := url.ParseRequestURI(w.visit.BasePath + address)
 	w.must(nil, err)
@@ -119,7 +121,7 @@ func (r testResponse) assertStatus(status int) testResponse {
 	return r
 }
 
-// assertContains wants the parts in this order.
+// assertContains checks that the body contains the parts in the given order.
 func (r testResponse) assertContains(parts ...string) testResponse {
 	r.w.Helper()
 	rest := r.Body.String()

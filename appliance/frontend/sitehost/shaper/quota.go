@@ -11,24 +11,26 @@ import (
 )
 
 const (
-	defaultMonthlyQuotaBytes = 100_000_000_000 // bytes
+	defaultMonthlyQuotaBytes = 100_000_000_000 // 100 GB
 	quotaWindowDays          = 30
 	day                      = 24 * time.Hour
 	usageSaveInterval        = time.Minute
 )
 
-// monthlyQuota counts what visitors got. Each day a thirtieth comes back; a house that has sent all rests until one has.
+// monthlyQuota counts the bytes sent to visitors against the monthly quota. A thirtieth of the
+// quota is restored each day. A house that has used its whole quota refuses anonymous visitors
+// until a thirtieth has been restored.
 type monthlyQuota struct {
 	limit int64
 
-	mu         sync.Mutex // guards what follows
+	mu         sync.Mutex // guards the fields below
 	usage      usageRecord
-	savedBytes int64 // Sent, as the file has it
+	savedBytes int64 // the value of Sent in the usage file
 }
 
-// usageRecord is what the file holds.
+// usageRecord is the content of the usage file.
 type usageRecord struct {
-	Sent      int64     `json:"sent"` // bytes that had not come back
+	Sent      int64     `json:"sent"` // bytes sent and not yet restored
 	At        time.Time `json:"at"`
 	Exhausted bool      `json:"rests,omitempty"`
 }
@@ -42,7 +44,7 @@ func loadMonthlyQuota(cfg Config) *monthlyQuota {
 	return m
 }
 
-// add adds bytes, and returns the month as it is now. A clock that was set back gives nothing back.
+// add counts n more bytes and returns the current usage. Setting the clock back restores no quota.
 func (m *monthlyQuota) add(n int64) usageRecord {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -55,17 +57,18 @@ func (m *monthlyQuota) add(n int64) usageRecord {
 	return m.usage
 }
 
-// Usage is what visitors from outside got of the house.
+// Usage reports how much the house has sent to external visitors.
 type Usage struct {
 	Sent, Limit int64 // bytes
-	// ResumesAt is when the house answers strangers again; zero while it does.
+	// ResumesAt is the time at which the house serves anonymous visitors again. It is zero while
+	// the house serves them.
 	ResumesAt time.Time
 }
 
-// IsExhausted reports whether the house has sent strangers all that it gives for now.
+// IsExhausted reports whether the house has used up its quota for anonymous visitors for now.
 func (m Usage) IsExhausted() bool { return !m.ResumesAt.IsZero() }
 
-// MonthlyUsage tells of the last 30 days.
+// MonthlyUsage returns the usage of the last 30 days.
 func (l *Shaper) MonthlyUsage() Usage {
 	n, limit := l.quota.add(0), l.quota.limit
 	m := Usage{Sent: n.Sent, Limit: limit}
@@ -75,11 +78,12 @@ func (l *Shaper) MonthlyUsage() Usage {
 	return m
 }
 
-// Run notes the month now and then, and when ctx ends. A power cut forgets a thousandth of it.
+// Run saves the monthly usage periodically, and once more when ctx is done. A power failure loses
+// about a thousandth of the quota from the count.
 func (l *Shaper) Run(ctx context.Context) error {
 	for ended := false; !ended; {
 		if ended = sleepContext(ctx, usageSaveInterval) != nil; !ended {
-			l.estimator.updateRate(false) // it learns what beats take on a quiet line
+			l.estimator.updateRate(false) // learns the heartbeat round-trip times of an idle uplink
 		}
 		if err := l.quota.save(l.cfg.UsageFile); err != nil {
 			l.cfg.Logger.Warn("what visitors got is not noted", "err", err)
@@ -88,7 +92,8 @@ func (l *Shaper) Run(ctx context.Context) error {
 	return nil
 }
 
-// save spares the card: what is less than a thousandth of the month waits.
+// save writes the usage to the file. To reduce wear on the SD card, it skips an increase of less
+// than a thousandth of the quota, unless the quota is exhausted.
 func (m *monthlyQuota) save(file string) error {
 	n := m.add(0)
 	m.mu.Lock()

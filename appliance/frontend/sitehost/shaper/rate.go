@@ -8,38 +8,40 @@ import (
 	"redhen/provision/ident"
 )
 
-// Where the keeper has not said what the line takes, it is found out. A full line keeps a queue at the router, and the beats
-// to all other houses wait in it. Then visitors get half of what the box was sending to them and to its own people together;
-// after a quiet while they get more in small steps.
+// If the keeper has not set an upload limit, the capacity of the uplink is estimated. A saturated
+// uplink builds a queue at the router, which delays the heartbeats to all other houses. When that
+// happens, visitors get half of what the box was sending to visitors and its own users together.
+// After a period without congestion, their rate grows again in small steps.
 const (
-	initialRate = 625_000   // bytes a second: half of 10 Mbit/s
-	minRate     = 125_000   // whatever people send themselves
-	maxRate     = 2_500_000 // and all where there is no other house to tell
+	initialRate = 625_000   // bytes per second: half of 10 Mbit/s
+	minRate     = 125_000   // regardless of how much the users themselves send
+	maxRate     = 2_500_000 // also the only limit if there is no other house to measure
 
-	maxQueueDelay   = 60 * time.Millisecond // by which a beat may be slower than at its best
+	maxQueueDelay   = 60 * time.Millisecond // tolerated heartbeat delay above the minimum
 	sampleInterval  = 1100 * time.Millisecond
-	queueDrainTime  = 4 * time.Second  // after a cut, until beats are believed again
-	rateGrowthDelay = time.Minute      // after a cut, until the rate grows again
-	minRTTWindow    = 10 * time.Minute // to twice that
+	queueDrainTime  = 4 * time.Second  // after a rate cut, until heartbeats are trusted again
+	rateGrowthDelay = time.Minute      // after a rate cut, until the rate grows again
+	minRTTWindow    = 10 * time.Minute // a minimum round-trip time is kept for up to twice this
 )
 
-// rateEstimator finds the rate.
+// rateEstimator estimates the rate that visitors may use.
 type rateEstimator struct {
 	roundTrips func() map[ident.BoxID]time.Duration
 
-	visitorBytes, totalBytes atomic.Int64 // bytes since the last look: by visitors, and by all as far as doors tell
+	visitorBytes, totalBytes atomic.Int64 // since the last sample: to visitors, and to all clients as listeners report
 
-	mu                  sync.Mutex // guards what follows
+	mu                  sync.Mutex // guards the fields below
 	rate                int64
 	lastSample, lastCut time.Time
-	recentRates         [5]int64 // bytes a second between the last looks, the newest first
-	backlogged          bool     // visitors waited since the last look
-	congestedSamples    int      // looks in a row that found a queue
+	recentRates         [5]int64 // bytes per second between recent samples, newest first
+	backlogged          bool     // visitors have waited since the last sample
+	congestedSamples    int      // consecutive samples that found congestion
 	minRTT, prevMinRTT  map[ident.BoxID]time.Duration
-	windowStart         time.Time // when best began
+	windowStart         time.Time // start of the window of minRTT
 }
 
-// updateRate returns the rate; held: a visitor waits for the line.
+// updateRate takes a sample if one is due, and returns the rate in bytes per second. backlogged
+// reports whether a visitor is waiting for the uplink.
 func (g *rateEstimator) updateRate(backlogged bool) int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -52,7 +54,7 @@ func (g *rateEstimator) updateRate(backlogged bool) int64 {
 	return g.rate
 }
 
-// isCongested reports whether the last beats to all other houses were slow.
+// isCongested reports whether the latest heartbeats to all other houses were delayed.
 func (g *rateEstimator) isCongested() bool {
 	if time.Since(g.windowStart) > minRTTWindow {
 		g.prevMinRTT, g.minRTT, g.windowStart = g.minRTT, map[ident.BoxID]time.Duration{}, time.Now()
@@ -72,7 +74,8 @@ func (g *rateEstimator) isCongested() bool {
 	return all
 }
 
-// peakRate is the most that was sent of late, over two looks: bytes wait in sockets before they wait at the router.
+// peakRate returns the highest recent send rate, averaged over two samples because bytes queue in
+// socket buffers before they queue at the router.
 func (g *rateEstimator) peakRate() (peak int64) {
 	for i := range len(g.recentRates) - 1 {
 		peak = max(peak, (g.recentRates[i]+g.recentRates[i+1])/2)
@@ -84,7 +87,7 @@ func (g *rateEstimator) adjustRate(congested bool) {
 	since := time.Since(g.lastCut)
 	if !congested || !g.backlogged || since < queueDrainTime {
 		g.congestedSamples = 0
-	} else if g.congestedSamples++; g.congestedSamples > 1 { // one alone may be the machine
+	} else if g.congestedSamples++; g.congestedSamples > 1 { // a single sample may be caused by load on the machine
 		g.rate, g.lastCut, g.congestedSamples = min(max(g.peakRate()/2, minRate), g.rate+g.rate/8, maxRate), time.Now(), 0
 	}
 	if !congested && g.backlogged && since > rateGrowthDelay {

@@ -8,21 +8,22 @@ import (
 )
 
 const (
-	slotWaitTimeout = 20 * time.Second // for a place; then a visitor is told that the box is busy
+	slotWaitTimeout = 20 * time.Second // after this wait, a visitor is told that the box is busy
 
-	// Requests of sites that are under way or wait.
+	// Limits on the site requests that are running or waiting.
 	maxRequests          = 2048
 	maxRequestsPerSource = 256
-	slotsPerSource       = 8 // answers for one address at a time
+	slotsPerSource       = 8 // concurrent responses for one source
 )
 
-// Semaphore let so many work at once.
+// Semaphore limits how many operations run at once.
 type Semaphore chan struct{}
 
-// NewSemaphore returns n of them.
+// NewSemaphore returns a Semaphore with n slots.
 func NewSemaphore(n int) Semaphore { return make(Semaphore, n) }
 
-// Do works in a place; ErrBusy when none gets free soon.
+// Do runs work while holding a slot. It returns ErrBusy if no slot becomes free within
+// slotWaitTimeout.
 func (p Semaphore) Do(ctx context.Context, work func() error) error {
 	release, err := p.acquire(ctx, slotWaitTimeout)
 	if err != nil {
@@ -32,7 +33,7 @@ func (p Semaphore) Do(ctx context.Context, work func() error) error {
 	return work()
 }
 
-// acquire waits for a place. leave may be called more than once.
+// acquire waits for a slot. release may be called more than once.
 func (p Semaphore) acquire(ctx context.Context, timeout time.Duration) (release func(), err error) {
 	select {
 	case p <- struct{}{}:
@@ -44,9 +45,10 @@ func (p Semaphore) acquire(ctx context.Context, timeout time.Duration) (release 
 	}
 }
 
-// requestCounter counts requests by where they come from: an address, or the /64 that one house has of IPv6.
+// requestCounter counts requests by source. A source is an IPv4 address, or the IPv6 /64 prefix
+// that one household has.
 type requestCounter struct {
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	total   int
 	sources map[netip.Prefix]*sourceState
 }
@@ -56,9 +58,10 @@ type sourceState struct {
 	slots    Semaphore
 }
 
-// admit counts a request in, and returns the places of its source.
+// admit counts a new request and returns the semaphore of its source. It returns ErrBusy if there
+// are too many requests.
 func (c *requestCounter) admit(from netip.Addr) (slots Semaphore, release func(), err error) {
-	prefix, _ := from.WithZone("").Prefix(min(from.BitLen(), 64)) // no more bits than it has
+	prefix, _ := from.WithZone("").Prefix(min(from.BitLen(), 64)) // cannot fail: the length never exceeds that of the address
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p := c.sources[prefix]

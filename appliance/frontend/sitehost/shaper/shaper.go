@@ -1,5 +1,6 @@
-// Package shaper keeps visitors from taking the line, the memory and the processor of a house. Those of all
-// links and all sites have one share together. Whoever is at home has no bound.
+// Package shaper limits the bandwidth, memory and CPU that visitors may use at a house. The
+// visitors of all share links and all sites share one allowance. Clients on the home network are
+// not limited.
 package shaper
 
 import (
@@ -15,48 +16,53 @@ import (
 	"redhen/provision/p2p/netaddr"
 )
 
-// quantumBytes is how many bytes one visitor gets before it is another's turn.
+// quantumBytes is the number of bytes that one visitor gets before it is another visitor's turn.
 const quantumBytes = 16 << 10
 
-// Why a visitor gets no answer now.
+// The reasons why a visitor is refused for now.
 var (
 	ErrBusy                 = errors.New("line: too many at once")
 	ErrMonthlyQuotaExceeded = errors.New("line: the month's bytes are sent")
 )
 
-// Config is what a Line stands on.
+// Config configures a Shaper.
 type Config struct {
-	// UploadLimit is how many bytes a second the keeper gives of the line; nil or zero: they have not said.
+	// UploadLimit returns the upload bandwidth that the keeper allows, in bytes per second. A nil
+	// function or a zero result means that the keeper has set no limit.
 	UploadLimit func() int64
-	// RoundTrips are the last round trips to boxes in other houses; nil: there are none.
+	// RoundTrips returns the latest round-trip times to boxes in other houses. Nil means that there
+	// are none.
 	RoundTrips func() map[ident.BoxID]time.Duration
-	// RequestRoundTrips is called while visitors are served: then Trips must be new with every beat. nil: they always are.
+	// RequestRoundTrips is called while visitors are being served. During that time, RoundTrips
+	// must be updated with every heartbeat. Nil means that it always is.
 	RequestRoundTrips func()
-	// UsageFile keeps the month over a restart; empty: nothing does.
+	// UsageFile is the file that preserves the monthly usage across restarts. If it is empty, the
+	// usage is not saved.
 	UsageFile string
-	// MonthlyQuotaBytes is how many bytes visitors get in 30 days; zero: 100 GB.
+	// MonthlyQuotaBytes is the number of bytes that visitors may receive in 30 days. Zero means 100
+	// GB.
 	MonthlyQuotaBytes int64
-	Logger            *slog.Logger // nil: none
+	Logger            *slog.Logger // nil disables logging
 }
 
-// Shaper is the share of the visitors. It is safe for concurrent use.
+// Shaper enforces the shared allowance of all visitors. It is safe for concurrent use.
 type Shaper struct {
-	// LargeFileSlots are the large ones that are being sent.
+	// LargeFileSlots limits how many large files are sent at once.
 	LargeFileSlots Semaphore
 
 	cfg           Config
 	quota         *monthlyQuota
 	estimator     *rateEstimator
 	requests      requestCounter
-	computeSlots  Semaphore // answers that are being made
-	responseSlots Semaphore // that are being made or sent
+	computeSlots  Semaphore // responses that are being computed
+	responseSlots Semaphore // responses that are being computed or sent
 	videoSlots    Semaphore
 
-	mu       sync.Mutex // guards free
-	nextFree time.Time  // from when on the line is
+	mu       sync.Mutex // guards nextFree
+	nextFree time.Time  // the time at which the uplink becomes available
 }
 
-// New returns a Line. It notes the month only while Run does.
+// New returns a Shaper. The monthly usage is saved only while Run is running.
 func New(cfg Config) *Shaper {
 	if cfg.UploadLimit == nil {
 		cfg.UploadLimit = func() int64 { return 0 }
@@ -76,15 +82,16 @@ func New(cfg Config) *Shaper {
 	}
 }
 
-// IsExternal reports whether an address is one of the internet.
+// IsExternal reports whether an address is a public internet address.
 func IsExternal(from netip.Addr) bool { return netaddr.IsPublic(from.Unmap()) }
 
 func clientAddr(r *http.Request) netip.Addr {
-	from, _ := netip.ParseAddrPort(r.RemoteAddr) // zero is at home
+	from, _ := netip.ParseAddrPort(r.RemoteAddr) // the zero address counts as local
 	return from.Addr().Unmap()
 }
 
-// currentRate is in bytes a second; held: somebody waits for the line.
+// currentRate returns the current limit for visitors in bytes per second. backlogged reports
+// whether a visitor is waiting for the uplink.
 func (l *Shaper) currentRate(backlogged bool) int64 {
 	if limit := l.cfg.UploadLimit(); limit > 0 {
 		return max(limit/2, 2*quantumBytes)
@@ -93,7 +100,7 @@ func (l *Shaper) currentRate(backlogged bool) int64 {
 	return l.estimator.updateRate(backlogged)
 }
 
-// WaitN waits until it is the turn of so many bytes, and counts them.
+// WaitN blocks until n bytes may be sent, and counts them as visitor traffic.
 func (l *Shaper) WaitN(ctx context.Context, n int) error {
 	l.mu.Lock()
 	backlogged := time.Until(l.nextFree) > 0
@@ -112,7 +119,8 @@ func (l *Shaper) WaitN(ctx context.Context, n int) error {
 	return nil
 }
 
-// RecordSent notes bytes that have gone to anybody, a visitor or not. They tell what the line takes.
+// RecordSent records n bytes that were sent to any client, whether a visitor or not. These counts
+// are used to estimate the capacity of the uplink.
 func (l *Shaper) RecordSent(to netip.Addr, n int) {
 	if IsExternal(to) {
 		l.estimator.totalBytes.Add(int64(n))

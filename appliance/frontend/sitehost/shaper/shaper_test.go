@@ -25,7 +25,8 @@ const (
 
 func externalAddr(n int) string { return fmt.Sprintf("198.51.%d.%d:1", 100+n/250, 1+n%250) }
 
-// fakeSiteServer answers /SIZE?KIND with so many bytes, and /0 after 25 seconds, as who waits for news.
+// fakeSiteServer responds to /SIZE?TYPE with SIZE bytes of that content type. It responds to /0
+// after 25 seconds, like a long poll.
 type fakeSiteServer struct{}
 
 func (fakeSiteServer) ServeSite(w http.ResponseWriter, r *http.Request, _ site.Visit) {
@@ -63,7 +64,8 @@ func isNearSeconds(d time.Duration, seconds float64) bool {
 	return d.Seconds() > seconds*0.9 && d.Seconds() < seconds*1.1
 }
 
-// Rule: the visitors of links and sites get half of the line together, and all get their page.
+// The visitors of share links and sites together get half of the uplink, and all of them receive
+// their page.
 func TestShaper_VisitorsShareHalfOfUplink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, start := New(configWithLimit(tenMbit)), time.Now()
@@ -90,7 +92,8 @@ func TestShaper_VisitorsShareHalfOfUplink(t *testing.T) {
 	})
 }
 
-// Rule: a film runs at 4 Mbit/s after a quick start, and the fourth is told in words that the box is busy.
+// A video is sent at 4 Mbit/s after a fast start. A fourth concurrent video gets a message that the
+// box is busy.
 func TestShaper_LimitsVideoRateAndCount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New(configWithLimit(100 * tenMbit))
@@ -114,7 +117,7 @@ func TestShaper_LimitsVideoRateAndCount(t *testing.T) {
 	})
 }
 
-// Rule: neither those who wait for news nor one greedy address keep the next visitor out.
+// Neither long polls nor one greedy address keep the next visitor out.
 func TestShaper_NoClientTakesAllSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New(configWithLimit(tenMbit))
@@ -141,7 +144,8 @@ func TestShaper_NoClientTakesAllSlots(t *testing.T) {
 	})
 }
 
-// Rule: a house that has sent its month rests for a day, over a restart too, and only for strangers.
+// A house that has used its monthly quota refuses visitors for a day, even across a restart. It
+// refuses only anonymous external visitors.
 func TestShaper_EnforcesMonthlyQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := Config{UsageFile: filepath.Join(t.TempDir(), "sent"), MonthlyQuotaBytes: 3_000_000}
@@ -173,12 +177,12 @@ func TestShaper_EnforcesMonthlyQuota(t *testing.T) {
 	})
 }
 
-// Rule: where the keeper has said nothing, visitors get about half of a slow line, also while
-// people take the rest of it again and again; of a fast one they get 20 Mbit/s.
+// Without an upload limit from the keeper, visitors get about half of a slow uplink, even while
+// users repeatedly fill the rest of it. On a fast uplink they get 20 Mbit/s.
 func TestShaper_EstimatesUplinkCapacity(t *testing.T) {
 	for _, c := range []struct {
-		capacity           float64 // bytes a second
-		userTraffic        bool    // fill it for 3 seconds of 8
+		capacity           float64 // bytes per second
+		userTraffic        bool    // users fill the uplink for 3 seconds out of 8
 		minShare, maxShare float64
 	}{{375_000, false, 0.45, 0.7}, {tenMbit, false, 0.45, 0.7}, {tenMbit, true, 0.4, 0.6}, {375_000, true, 0.4, 0.6}, {10 * tenMbit, false, 0.17, 0.21}} {
 		synctest.Test(t, func(t *testing.T) {

@@ -12,17 +12,20 @@ import (
 )
 
 const (
-	videoRate           = 500_000 // bytes a second
+	videoRate = 500_000 // bytes per second
+	// videoHeadStart is how far a video may run ahead of videoRate, so that playback starts
+	// quickly.
 	videoHeadStart      = 4 * time.Second
-	largeResponseBytes  = 2 << 20 // bytes; more take a place among the files, or the films
-	headerOverheadBytes = 400     // bytes that an answer costs without a body
+	largeResponseBytes  = 2 << 20 // larger responses need a large-file or video slot
+	headerOverheadBytes = 400     // bytes counted for a response without a body
 
-	responseSlotTimeout = time.Minute            // for the place of an answer: the line may be slow
-	maxComputeTime      = 100 * time.Millisecond // what takes longer waits for something else than the processor
-	longPollThreshold   = 2 * time.Second        // what has said nothing for so long waits for news, and needs no place
+	responseSlotTimeout = time.Minute            // wait for a response slot; the uplink may be slow
+	maxComputeTime      = 100 * time.Millisecond // a slower handler is waiting for something other than the CPU
+	longPollThreshold   = 2 * time.Second        // a handler that is silent this long is long polling and needs no slot
 )
 
-// WrapSiteServer returns next within the share of the visitors. When the month is spent, only people of the circle get through.
+// WrapSiteServer returns a server that runs next within the allowance of visitors. When the monthly
+// quota is exhausted, only users of the circle are served.
 func (l *Shaper) WrapSiteServer(next site.Server) site.Server { return shapedServer{l, next} }
 
 type shapedServer struct {
@@ -30,7 +33,7 @@ type shapedServer struct {
 	next   site.Server
 }
 
-// ServeSite implements site.Server.
+// ServeSite implements [site.Server].
 func (s shapedServer) ServeSite(w http.ResponseWriter, r *http.Request, v site.Visit) {
 	if !IsExternal(clientAddr(r)) {
 		s.next.ServeSite(w, r, v)
@@ -46,21 +49,21 @@ func (s shapedServer) ServeSite(w http.ResponseWriter, r *http.Request, v site.V
 	s.next.ServeSite(a, r, v)
 }
 
-// shapedResponse is that of a site to somebody outside.
+// shapedResponse is the response writer of a site for an external visitor.
 type shapedResponse struct {
 	throttledWriter
 	shaper *Shaper
 	visit  site.Visit
 
-	releases       []func() // gives places back
+	releases       []func() // functions that release the held slots
 	releaseCompute func()
 	longPollTimer  *time.Timer
 	wroteHeader    bool
 	refusedErr     error
-	nextVideoSend  time.Time // when the next bytes of a film are due; zero for all else
+	nextVideoSend  time.Time // when the next bytes of a video are due; zero for other content
 }
 
-// acquireSlots waits for a place of the visitor's own, one of the line, and one of the processor.
+// acquireSlots waits for a slot of the visitor's source, a response slot, and a compute slot.
 func (a *shapedResponse) acquireSlots(r *http.Request) error {
 	if a.visit.User == "" && a.shaper.MonthlyUsage().IsExhausted() {
 		return ErrMonthlyQuotaExceeded
@@ -97,7 +100,8 @@ func (a *shapedResponse) releaseAll() {
 	}
 }
 
-// WriteHeader sees what is about to be sent, and says that the box is busy if there is no place for it.
+// WriteHeader acquires a slot if the headers announce a large file or video. If no slot becomes
+// free, it responds that the box is busy.
 func (a *shapedResponse) WriteHeader(status int) {
 	if a.wroteHeader {
 		return
@@ -106,7 +110,7 @@ func (a *shapedResponse) WriteHeader(status int) {
 	a.releaseCompute()
 	a.longPollTimer.Stop()
 	a.shaper.quota.add(headerOverheadBytes)
-	size, _ := strconv.ParseInt(a.Header().Get("Content-Length"), 10, 64) // what has none is text that was just made
+	size, _ := strconv.ParseInt(a.Header().Get("Content-Length"), 10, 64) // a response without a length is freshly generated text
 	switch {
 	case size <= largeResponseBytes:
 	case strings.HasPrefix(a.Header().Get("Content-Type"), "video/"):
@@ -122,7 +126,7 @@ func (a *shapedResponse) WriteHeader(status int) {
 	a.ResponseWriter.WriteHeader(status)
 }
 
-// Write sends at the pace of visitors.
+// Write sends b at the rate allowed for visitors.
 func (a *shapedResponse) Write(b []byte) (int, error) {
 	if a.WriteHeader(http.StatusOK); a.refusedErr != nil {
 		return 0, a.refusedErr
@@ -140,7 +144,8 @@ func (a *shapedResponse) waitForBandwidth(ctx context.Context, n int) error {
 	return a.shaper.WaitN(ctx, n)
 }
 
-// refuse ends the connection, too: the door may bring the next one to another house.
+// refuse responds with 503. If the quota is exhausted it also closes the connection, because the
+// listener may route the next connection to another house.
 func (a *shapedResponse) refuse(reason error) {
 	h := a.Header()
 	for _, name := range []string{"Content-Range", "Content-Encoding", "Content-Disposition", "Accept-Ranges", "ETag", "Last-Modified"} {

@@ -7,14 +7,17 @@ import (
 	"time"
 )
 
-// writeStallTimeout is how long a visitor may take no byte; then they lose their place.
+// writeStallTimeout is how long a visitor may accept no bytes. After that the write fails and the
+// visitor loses their slot.
 const writeStallTimeout = time.Minute
 
-// localQuantumBytes is slice for a visitor in the house, who waits for no turn: each write costs a system call.
+// localQuantumBytes replaces quantumBytes for a visitor on the home network, who does not wait for
+// turns. It is larger because each write costs a system call.
 const localQuantumBytes = 256 << 10
 
-// Throttle has an answer go out at the pace of visitors, and only while holds, which is asked once a second,
-// returns nil. Its error is ErrMonthlyQuotaExceeded.
+// Throttle returns a writer that sends the response at the rate allowed for visitors. While the
+// response is being sent, the writer calls checkAllowed once per second and stops if that fails.
+// The only error of Throttle is ErrMonthlyQuotaExceeded.
 func (l *Shaper) Throttle(w http.ResponseWriter, r *http.Request, checkAllowed func() error) (http.ResponseWriter, error) {
 	external, lastCheck := IsExternal(clientAddr(r)), time.Now()
 	if external && l.MonthlyUsage().IsExhausted() {
@@ -38,18 +41,18 @@ func (l *Shaper) Throttle(w http.ResponseWriter, r *http.Request, checkAllowed f
 	}}, nil
 }
 
-// throttledWriter is an answer to a visitor.
+// throttledWriter is a response writer that waits for its turn before each part of a write.
 type throttledWriter struct {
 	http.ResponseWriter
 	ctx      context.Context
-	quantum  int // bytes
+	quantum  int // bytes per turn
 	waitTurn func(ctx context.Context, n int) error
 }
 
-// Unwrap is for http.ResponseController.
+// Unwrap returns the underlying writer for http.ResponseController.
 func (p *throttledWriter) Unwrap() http.ResponseWriter { return p.ResponseWriter }
 
-// Write sends slice by slice.
+// Write sends b one quantum at a time.
 func (p *throttledWriter) Write(b []byte) (sent int, err error) {
 	for part := range slices.Chunk(b, p.quantum) {
 		if err := p.waitTurn(p.ctx, len(part)); err != nil {
@@ -65,7 +68,7 @@ func (p *throttledWriter) Write(b []byte) (sent int, err error) {
 
 func (p *throttledWriter) writeWithDeadline(part []byte) (int, error) {
 	conn := http.NewResponseController(p.ResponseWriter)
-	conn.SetWriteDeadline(time.Now().Add(writeStallTimeout)) // not every test has a connection
+	conn.SetWriteDeadline(time.Now().Add(writeStallTimeout)) // fails in tests that have no connection
 	defer conn.SetWriteDeadline(time.Time{})
 	return p.ResponseWriter.Write(part)
 }

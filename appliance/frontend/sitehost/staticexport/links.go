@@ -10,14 +10,16 @@ import (
 	"golang.org/x/net/html"
 )
 
-// linkRewriter leads the links of one page or style to files.
+// linkRewriter rewrites the links of one page or stylesheet so that they refer to the exported
+// files.
 type linkRewriter struct {
 	base        string
 	source      exportItem
 	resolveFile func(name string) string
 }
 
-// rewriteLink returns a link from file to file. One that leaves the site, or leads to nothing, stays.
+// rewriteLink returns link as a relative path to an exported file. External and broken links are
+// returned unchanged.
 func (l linkRewriter) rewriteLink(link string) string {
 	u, err := url.Parse(strings.TrimSpace(link))
 	if err != nil || u.Scheme != "" || u.Host != "" || u.Path == "" {
@@ -34,7 +36,7 @@ func (l linkRewriter) rewriteLink(link string) string {
 	return (&url.URL{Path: up + strings.TrimPrefix(filePath, dir+"/"), RawQuery: u.RawQuery, Fragment: u.Fragment}).String()
 }
 
-// sitePath returns the path from the top of the site that a link means.
+// sitePath returns the target of a link as a path relative to the root of the site.
 func (l linkRewriter) sitePath(u *url.URL) string {
 	if name, ok := strings.CutPrefix(u.Path, l.base); ok {
 		u = &url.URL{Path: "/" + name}
@@ -51,7 +53,7 @@ func (l linkRewriter) rewriteCSS(text string) string {
 	})
 }
 
-// rewriteHTML changes the tags that have links, and leaves every other byte.
+// rewriteHTML rewrites the tags of an HTML page that contain links, and preserves all other bytes.
 func (l linkRewriter) rewriteHTML(text string) string {
 	var out strings.Builder
 	if needsBOM(text) {
@@ -80,19 +82,20 @@ func (l linkRewriter) rewriteHTML(text string) string {
 	}
 }
 
-// needsBOM reports whether a page is in UTF-8 and does not say so: a disk sends no header.
+// needsBOM reports whether a page needs a byte order mark because it is UTF-8 but does not declare
+// so. A file on disk has no Content-Type header.
 func needsBOM(text string) bool {
 	head := strings.ToLower(text[:min(len(text), 1024)])
 	return utf8.ValidString(text) && utf8.RuneCountInString(text) < len(text) && !strings.HasPrefix(text, "\ufeff") && !strings.Contains(head, "charset")
 }
 
-// rewriteTag reports whether it has changed a link.
+// rewriteTag rewrites the links in the attributes of a tag, and reports whether it changed any.
 func (l *linkRewriter) rewriteTag(tag *html.Token) (changed bool) {
 	for i, a := range tag.Attr {
 		to := a.Val
 		switch {
 		case tag.Data == "base" && a.Key == "href":
-			if u, err := url.Parse(a.Val); err == nil && u.Host == "" { // the links that follow are led from there
+			if u, err := url.Parse(a.Val); err == nil && u.Host == "" { // later links are resolved against this base
 				l.source.urlPath, to = l.sitePath(u), ""
 			}
 		case a.Key == "href", a.Key == "src", a.Key == "poster":
@@ -107,7 +110,7 @@ func (l *linkRewriter) rewriteTag(tag *html.Token) (changed bool) {
 	return changed
 }
 
-// rewriteSrcset changes a list such as "a.jpg 1x, b.jpg 2x".
+// rewriteSrcset rewrites a srcset value such as "a.jpg 1x, b.jpg 2x".
 func (l linkRewriter) rewriteSrcset(set string) string {
 	all := strings.Split(set, ",")
 	for i, one := range all {

@@ -1,5 +1,5 @@
-// Package staticexport writes a site as plain files that a browser opens from a disk: each page as visitors get it, with
-// links that lead from file to file.
+// Package staticexport exports a website as plain files that a browser can open from disk. Each
+// page is written as visitors receive it, with its links rewritten to refer to the other files.
 package staticexport
 
 import (
@@ -15,22 +15,25 @@ import (
 )
 
 const (
-	// maxRewriteBytes bounds a page or style whose links are changed, in bytes. A larger one is written as it is.
+	// maxRewriteBytes is the maximum size of a page or stylesheet whose links are rewritten. A
+	// larger file is written unchanged.
 	maxRewriteBytes = 16 << 20
-	// maxRequestedPaths bounds the addresses that are asked for: links may lead anywhere.
+	// maxRequestedPaths is the maximum number of paths that are requested. Links can lead to any
+	// number of paths.
 	maxRequestedPaths = 100_000
 )
 
-// Source is where the pages come from.
+// Source is the site from which the pages are fetched.
 type Source struct {
-	// BasePath is the top of the site in its links and in the addresses of its answers, with a slash at its end.
+	// BasePath is the root path of the site in its links and response URLs, with a trailing slash.
 	BasePath string
-	// Fetch answers a browser's GET or HEAD of a path below Base, and follows where that leads.
+	// Fetch sends a GET or HEAD request for a path below BasePath as a browser would, and follows
+	// redirects.
 	Fetch func(ctx context.Context, method, name string) (*http.Response, error)
 }
 
-// Export writes the front page, what the site serves of the named files, and all that their links lead to.
-// It goes on past what fails, and returns that by the names of the files.
+// Export writes the home page, those of the named files that the site serves, and everything that
+// they link to. It continues after failures and returns the errors by file name.
 func (s Source) Export(ctx context.Context, dest *os.Root, names []string) (failed map[string]error) {
 	w := exporter{Source: s, dest: dest, filePaths: map[string]string{}, queued: map[string]bool{}, failed: map[string]error{}}
 	for _, name := range append([]string{""}, names...) {
@@ -47,16 +50,17 @@ func (s Source) Export(ctx context.Context, dest *os.Root, names []string) (fail
 type exporter struct {
 	Source
 	dest      *os.Root
-	filePaths map[string]string // by what was asked for; empty where there is nothing
-	queued    map[string]bool   // by place
+	filePaths map[string]string // by requested path; empty if nothing is there
+	queued    map[string]bool   // by file path
 	queue     []exportItem
 	failed    map[string]error
 }
 
-// exportItem is a page or file: where visitors find it, and where it is on the disk.
+// exportItem is a page or file to export, with its URL path and its path on disk.
 type exportItem struct{ urlPath, filePath string }
 
-// resolveAndQueue returns the file that a path leads to, and sees that it will be written.
+// resolveAndQueue returns the file path for a URL path, and queues the file for export. It returns
+// "" if nothing is there.
 func (w *exporter) resolveAndQueue(ctx context.Context, name string) string {
 	if filePath, seen := w.filePaths[name]; seen || len(w.filePaths) >= maxRequestedPaths {
 		return filePath
@@ -95,7 +99,7 @@ func (w *exporter) fetchOK(ctx context.Context, method, name string) (*http.Resp
 }
 
 func responseMediaType(resp *http.Response) string {
-	media, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type")) // none is no page
+	media, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type")) // an empty type is not treated as a page
 	return media
 }
 
@@ -123,7 +127,7 @@ func (w *exporter) exportFile(ctx context.Context, t exportItem) error {
 	return nil
 }
 
-// rewrittenBody returns the bytes of an answer, of a page or style with its links changed.
+// rewrittenBody returns the body of a response. In a page or stylesheet, the links are rewritten.
 func (w *exporter) rewrittenBody(ctx context.Context, t exportItem, resp *http.Response) (io.Reader, error) {
 	media := responseMediaType(resp)
 	if media != "text/html" && media != "text/css" {

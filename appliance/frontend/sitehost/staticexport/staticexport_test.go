@@ -23,7 +23,7 @@ type testSite struct{ fs *space.FS }
 
 func (s testSite) ReadOnlyView(site.Site) *space.FS { return s.fs }
 
-// RoundTrip answers as a box does below /top/.
+// RoundTrip responds as a box does for a site below /top/.
 func (s testSite) RoundTrip(r *http.Request) (*http.Response, error) {
 	w := httptest.NewRecorder()
 	render.New(s).ServeSite(w, r, site.Visit{Path: strings.TrimPrefix(r.URL.Path, "/top"), BasePath: "/top/"})

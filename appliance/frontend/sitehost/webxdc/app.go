@@ -15,12 +15,13 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// How much of a site is looked at to tell whether it is an app.
+// These limits bound how many HTML pages, and how many bytes of them, IsApp scans.
 const maxScannedPages, maxScannedBytes = 200, 8 << 20
 
 var scriptTagPattern = regexp.MustCompile(`(?i)<script\s[^>]*\bsrc\s*=\s*["']?[^\s"'>]*\bwebxdc\.js\b`)
 
-// IsApp reports whether a folder of a site is an app: it has webxdc's manifest.toml, or a page that loads webxdc.js.
+// IsApp reports whether the folder root of a site is a webxdc app. An app has webxdc's
+// manifest.toml or an HTML page that loads webxdc.js.
 func IsApp(ctx context.Context, files *space.FS, root string) (bool, error) {
 	if _, err := files.Stat(ctx, root+"/manifest.toml"); !errors.Is(err, space.ErrNotFound) {
 		return err == nil, err
@@ -45,6 +46,8 @@ func IsApp(ctx context.Context, files *space.FS, root string) (bool, error) {
 	return false, nil
 }
 
+// pageLoadsScript reports whether the first limit bytes of the page at p have a script tag for
+// webxdc.js.
 func pageLoadsScript(ctx context.Context, files *space.FS, p string, limit int64) (bool, error) {
 	f, err := files.Open(ctx, p)
 	if err != nil {
@@ -55,17 +58,21 @@ func pageLoadsScript(ctx context.Context, files *space.FS, p string, limit int64
 	return scriptTagPattern.Match(b), err
 }
 
-// appCheckCache remembers IsApp for what is public, and for the draft.
+// appCheckCache caches the result of IsApp for a site's public folder and for its draft. A result
+// is valid until the digest of the folder changes.
 type appCheckCache struct {
 	mu       sync.Mutex
 	byFolder map[string]appCheckResult
 }
 
+// appCheckResult is the result of IsApp for a folder with the given digest.
 type appCheckResult struct {
 	digest catalog.Digest
 	isApp  bool
 }
 
+// isApp returns the cached result of IsApp for the folder root, and recomputes it if the folder has
+// changed.
 func (a *appCheckCache) isApp(ctx context.Context, files *space.FS, root string) (bool, error) {
 	info, err := files.Stat(ctx, root)
 	if errors.Is(err, space.ErrNotFound) {
@@ -92,7 +99,8 @@ func (a *appCheckCache) isApp(ctx context.Context, files *space.FS, root string)
 	return found, nil
 }
 
-// requireApp refuses at a site that is no app: nobody stores anything there, or reads what an app left.
+// requireApp returns an error response if the visited site is not an app. Visitors of such a site
+// can neither store updates nor read the data that an earlier app left behind.
 func (s *Server) requireApp(ctx context.Context, v site.Visit) *errorResponse {
 	switch found, err := s.indexFor(v.Site.ID).appChecks.isApp(ctx, s.cfg.Sites.ReadOnlyView(v.Site), v.RootDir()); {
 	case err != nil:

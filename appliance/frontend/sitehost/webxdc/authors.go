@@ -12,10 +12,11 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// Author is somebody who has written at a site.
+// Author is a visitor who has sent updates to a site.
 type Author struct {
 	Address Address
-	// Name is what they were called last; a stranger may have none.
+	// Name is the display name in the author's latest update. It may be empty for an anonymous
+	// visitor.
 	Name           string
 	UpdateCount    int
 	LastUpdateTime time.Time
@@ -23,7 +24,8 @@ type Author struct {
 	lastKey updateKey
 }
 
-// ListAuthors returns up to limit of those who have written, the latest first, from a maker's view of a site.
+// ListAuthors returns up to limit authors of a site's updates, the most recently active first, and
+// reports whether there are more. The files must be an editor's view of the site.
 func ListAuthors(ctx context.Context, files *space.FS, limit int) (authors []Author, more bool, err error) {
 	snapshot, err := newUpdateIndex(time.Now).snapshot(ctx, files)
 	indexByAddress := map[Address]int{}
@@ -36,13 +38,14 @@ func ListAuthors(ctx context.Context, files *space.FS, limit int) (authors []Aut
 	}
 	more, authors = len(authors) > limit, authors[:min(len(authors), limit)]
 	for i, w := range authors {
-		rec, _ := readRecord(ctx, files, w.lastKey) // they are listed without a name
+		rec, _ := readRecord(ctx, files, w.lastKey) // on error, the author is listed without a name
 		authors[i].Name = sanitizeName(rec.Name)
 	}
 	return authors, more, err
 }
 
-// RemoveUpdatesBy takes away the updates of those whom goes names, and returns how many. They are among the removed for 30 days.
+// RemoveUpdatesBy deletes the updates of all authors for whom matches returns true, and returns the
+// number of those updates. They stay in the trash for 30 days.
 func RemoveUpdatesBy(ctx context.Context, files *space.FS, matches func(Address) bool) (int, error) {
 	snapshot, err := newUpdateIndex(time.Now).snapshot(ctx, files)
 	toRemove := snapshot.order.filter(func(e *indexEntry) bool { return matches(e.author) })
@@ -57,7 +60,8 @@ func RemoveUpdatesBy(ctx context.Context, files *space.FS, matches func(Address)
 	return len(toRemove), cmp.Or(group.Wait(), touchResetMarker(ctx, files))
 }
 
-// ResetUpdates takes all updates away in one step. Their folder is among the removed for 30 days.
+// ResetUpdates deletes all updates of a site in one step. Their folder stays in the trash for 30
+// days.
 func ResetUpdates(ctx context.Context, files *space.FS) error {
 	if err := removeIfExists(ctx, files, updatesDir); err != nil {
 		return err
@@ -72,7 +76,8 @@ func removeIfExists(ctx context.Context, files *space.FS, p string) error {
 	return nil
 }
 
-// touchResetMarker has every browser forget what it has worked out.
+// touchResetMarker advances the modification time of resetMarkerFile, which makes every browser
+// discard the state that it has derived from earlier updates.
 func touchResetMarker(ctx context.Context, files *space.FS) error {
 	at := time.Now()
 	if before, err := files.Stat(ctx, resetMarkerFile); err == nil && before.ModTime.UnixMilli() >= at.UnixMilli() {

@@ -19,8 +19,9 @@ const appFilesDir = site.DataDir + "/files/"
 
 var fileIDPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,127}$`)
 
-// serveFile answers /_file/ID with what an app has in data/files; with ?w=800, a picture that is about so wide.
-// Whatever is no picture is a download: it must not run as a page of the site.
+// serveFile serves /_file/ID from the app's data/files folder. With a query such as ?w=800 it
+// scales an image to about that width. Any file that is not an image is sent as a download, because
+// it must not run as a page of the site.
 func (s *Server) serveFile(w http.ResponseWriter, r *http.Request, v site.Visit) {
 	if apiErr := s.requireApp(r.Context(), v); apiErr != nil {
 		apiErr.send(w, r)
@@ -31,12 +32,13 @@ func (s *Server) serveFile(w http.ResponseWriter, r *http.Request, v site.Visit)
 		err = s.sendFile(w, r, s.cfg.Sites.ReadOnlyView(v.Site), appFilesDir+id)
 	}
 	if errors.Is(err, space.ErrNotFound) || errors.Is(err, space.ErrIsDirectory) {
-		s.next.ServeSite(w, r, v) // which has nothing under such a name, and says so
+		s.next.ServeSite(w, r, v) // the next handler has no such path and responds "not found"
 	} else if err != nil {
 		storageErrorResponse(v, err).send(w, r)
 	}
 }
 
+// sendFile writes the file at p, or a thumbnail of it, to the response.
 func (s *Server) sendFile(w http.ResponseWriter, r *http.Request, files *space.FS, p string) error {
 	f, err := files.Open(r.Context(), p)
 	if err != nil {

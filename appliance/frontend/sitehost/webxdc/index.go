@@ -15,47 +15,53 @@ import (
 )
 
 const (
-	// rescanInterval is how often a box looks without having heard of a change: one without a copy hears of none.
+	// rescanInterval is how often a box rescans a site without a change signal. A box that has no
+	// replica of the site gets no such signals.
 	rescanInterval = time.Second
-	// unreadableRetryDelay is how long an update whose bytes are at no box in reach stays out of the order.
+	// unreadableRetryDelay is how long an update stays out of the order when no reachable box has
+	// its content.
 	unreadableRetryDelay = time.Minute
 )
 
-// indexEntry is what a box remembers of an update. It never changes.
+// indexEntry is the metadata that a box keeps in memory for one update. It is immutable.
 type indexEntry struct {
 	updateKey
 	version catalog.WriteID
 	size    int64
-	// timestamp is the file's own time, later than that of all which its house knew; came is when it was stored.
-	// Both are Unix milliseconds.
+	// timestamp is the modification time of the file, which is later than that of all updates known
+	// to the house that accepted it. storedAt is when the file was created. Both are in Unix
+	// milliseconds.
 	timestamp, storedAt int64
 }
 
-// compareEntries sorts an update behind those that its writer can have seen.
+// compareEntries orders updates by time and then by ID, so that an update sorts after those that
+// its author can have seen.
 func compareEntries(a, b *indexEntry) int {
 	return cmp.Or(cmp.Compare(a.timestamp, b.timestamp), cmp.Compare(a.id, b.id))
 }
 
-// bucket is one of the small folders.
+// bucket is the cached listing of one of the 32 subfolders that hold the updates.
 type bucket struct {
 	digest  catalog.Digest
 	entries map[updateKey]*indexEntry
 }
 
-// indexSnapshot is what a site has in one moment.
+// indexSnapshot is the set of updates that a site has at one moment.
 type indexSnapshot struct {
 	order updateOrder
-	// resetTime is the time of resetMarkerFile, zero without one.
+	// resetTime is the modification time of resetMarkerFile in Unix milliseconds, or zero if that
+	// file does not exist.
 	resetTime int64
 }
 
-// updateIndex is what this box knows of the updates of one site. All visitors share it.
+// updateIndex is this box's in-memory index of the updates of one site. All visitors of the site
+// share it.
 type updateIndex struct {
 	now       func() time.Time
-	lastUsed  time.Time // guarded by the Server's mu
+	lastUsed  time.Time // guarded by Server.mu
 	appChecks appCheckCache
 
-	scanLock chan struct{} // holds a value while somebody looks, and guards the next four
+	scanLock chan struct{} // holds a value during a scan; guards the next four fields
 	buckets  map[string]bucket
 	digest   catalog.Digest
 	changed  <-chan struct{}
@@ -63,14 +69,15 @@ type updateIndex struct {
 
 	mu sync.Mutex
 	indexSnapshot
-	deferred map[*indexEntry]time.Time // until when
+	deferred map[*indexEntry]time.Time // unreadable updates, and when to retry each
 }
 
 func newUpdateIndex(now func() time.Time) *updateIndex {
 	return &updateIndex{now: now, scanLock: make(chan struct{}, 1), deferred: map[*indexEntry]time.Time{}}
 }
 
-// snapshot returns what the site has now.
+// snapshot returns the current updates of the site. It rescans the site if the index is stale, and
+// puts deferred updates back into the order once their delay has passed.
 func (l *updateIndex) snapshot(ctx context.Context, files *space.FS) (indexSnapshot, error) {
 	select {
 	case l.scanLock <- struct{}{}:
@@ -97,6 +104,8 @@ func (l *updateIndex) snapshot(ctx context.Context, files *space.FS) (indexSnaps
 	return l.indexSnapshot, nil
 }
 
+// isStale reports whether the site has signalled a change, or rescanInterval has passed, since the
+// last scan.
 func (l *updateIndex) isStale() bool {
 	select {
 	case <-l.changed:
@@ -106,7 +115,8 @@ func (l *updateIndex) isStale() bool {
 	}
 }
 
-// rescan reads what has changed. It changes nothing unless it has read all of it.
+// rescan reads the folders that have changed. It modifies the index only if it could read all of
+// them.
 func (l *updateIndex) rescan(ctx context.Context, files *space.FS) error {
 	data, err := listByPath(ctx, files, site.DataDir)
 	if err != nil {
@@ -126,10 +136,12 @@ func (l *updateIndex) rescan(ctx context.Context, files *space.FS) error {
 	return nil
 }
 
+// sameDigest reports whether two digests are equal and not zero.
 func sameDigest(a, b catalog.Digest) bool { return a == b && a != catalog.Digest{} }
 
-// readBuckets reads those that have changed, and again while that goes on: else an answer to an update might be
-// found without that update, and be given first.
+// readBuckets lists the buckets that have changed, and repeats that for up to four rounds while
+// they keep changing. Otherwise a scan could find the reply to an update without the update itself,
+// and deliver the reply first.
 func (l *updateIndex) readBuckets(ctx context.Context, files *space.FS) (map[string]bucket, error) {
 	known := l.buckets
 	for round, stable := 0, false; round < 4 && !stable; round++ {
@@ -153,6 +165,7 @@ func (l *updateIndex) readBuckets(ctx context.Context, files *space.FS) (map[str
 	return known, nil
 }
 
+// readBucket lists one bucket. It reuses the entries of before for files that have not changed.
 func readBucket(ctx context.Context, files *space.FS, dir space.Info, before bucket) (bucket, error) {
 	all, err := listByPath(ctx, files, dir.Path)
 	s := bucket{dir.Digest, make(map[updateKey]*indexEntry, len(all))}
@@ -167,7 +180,8 @@ func readBucket(ctx context.Context, files *space.FS, dir space.Info, before buc
 	return s, err
 }
 
-// replaceBuckets takes what has gone out of the order, and puts what is new at its end.
+// replaceBuckets replaces the cached buckets. It removes deleted updates from the order and appends
+// new ones to it.
 func (l *updateIndex) replaceBuckets(buckets map[string]bucket) {
 	removed := map[*indexEntry]bool{}
 	for _, e := range entriesNotIn(l.buckets, buckets) {
@@ -183,7 +197,7 @@ func (l *updateIndex) replaceBuckets(buckets map[string]bucket) {
 	l.buckets = buckets
 }
 
-// entriesNotIn returns the entries of some shelves that others have not.
+// entriesNotIn returns the entries that are in some but not in others.
 func entriesNotIn(some, others map[string]bucket) (entries []*indexEntry) {
 	for p, s := range some {
 		other := others[p]
@@ -199,7 +213,8 @@ func entriesNotIn(some, others map[string]bucket) (entries []*indexEntry) {
 	return entries
 }
 
-// deferUpdate takes an update that cannot be read out of the order, so that it holds up no other. It comes again.
+// deferUpdate takes an unreadable update out of the order, so that it does not hold up the others.
+// The update is appended again after unreadableRetryDelay.
 func (l *updateIndex) deferUpdate(e *indexEntry) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -208,7 +223,8 @@ func (l *updateIndex) deferUpdate(e *indexEntry) {
 	}
 }
 
-// listByPath returns what is in a folder by its paths; nothing when there is no such folder.
+// listByPath returns the contents of a folder, keyed by path. The result is empty if the folder
+// does not exist.
 func listByPath(ctx context.Context, files *space.FS, dir string) (map[string]space.Info, error) {
 	all, err := files.List(ctx, dir)
 	if errors.Is(err, space.ErrNotFound) || errors.Is(err, space.ErrNotDirectory) {

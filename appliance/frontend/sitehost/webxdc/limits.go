@@ -13,32 +13,38 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// Sizes in bytes. An update of up to maxInlineUpdateBytes rides in the log; a larger one is stored as files are.
+// Size limits in bytes. An update of up to maxInlineUpdateBytes is stored inline in the Raft log. A
+// larger one is stored like any other file.
 const (
 	maxInlineUpdateBytes    = manifest.MaxInlineSize
 	maxUpdateBytes          = 1 << 20
-	maxAnonymousUpdateBytes = 128_000 // what webxdc promises every app
+	maxAnonymousUpdateBytes = 128_000 // the size that webxdc guarantees to every app
 )
 
-// What a site takes. Strangers together get half of each, so that they cannot shut the circle out.
+// Quotas of one site. All anonymous visitors together get half of each quota, so that they cannot
+// lock out the users of the circle.
 const (
 	maxUpdatesPerSite = 50_000
 	maxUpdatesPerDay  = 20_000
 	maxBytesPerSite   = 256 << 20
 )
 
-// How fast a box takes updates: of a site from its people, the same from its strangers, and from one address of strangers.
+// Rate limits at one box. The first applies to a site, once for its users and once for its
+// anonymous visitors. The second applies to each network address of anonymous visitors.
 const (
 	maxSiteUpdatesPerSecond      = 20
 	maxAnonymousUpdatesPerMinute = 10
 )
 
-// How many requests wait at a box: of the circle, of all strangers, and of one visitor. Others ask again after overloadPauseSeconds seconds.
+// Limits on the long polls that wait at one box. The first applies once to the users of the circle
+// and once to all anonymous visitors, and the second to a single visitor. A request above a limit
+// is told to poll again after overloadPauseSeconds.
 const (
 	maxLongPolls, maxLongPollsPerVisitor = 128, 16
 	overloadPauseSeconds                 = 5
 )
 
+// maxUpdateSizeFor returns the largest update, in bytes, that the visitor may send.
 func maxUpdateSizeFor(v site.Visit) int {
 	if v.User == "" {
 		return maxAnonymousUpdateBytes
@@ -46,6 +52,7 @@ func maxUpdateSizeFor(v site.Visit) int {
 	return maxUpdateBytes
 }
 
+// usageCounts counts updates, those of the last 24 hours, and their total size.
 type usageCounts struct{ updates, updatesToday, totalBytes int64 }
 
 func (a *usageCounts) add(e *indexEntry, now time.Time) {
@@ -56,21 +63,24 @@ func (a *usageCounts) add(e *indexEntry, now time.Time) {
 	}
 }
 
-// siteUsage is what a site has, as far as it matters to one update.
+// siteUsage is the usage of a site, as far as it is needed to decide whether one update may be
+// stored.
 type siteUsage struct {
 	total, anonymous usageCounts
-	// alreadyStored says that it has that update; at is the time which that has, or shall get.
+	// alreadyStored reports that the site already has the update. timestamp is the time that the
+	// update has or will get, in Unix milliseconds.
 	alreadyStored bool
 	timestamp     int64
 }
 
+// measureUsage adds up the updates in o for the decision about the update k.
 func measureUsage(o updateOrder, k updateKey, now time.Time) siteUsage {
 	t := siteUsage{timestamp: now.UnixMilli()}
 	for _, p := range o {
 		if p.updateKey == k {
 			return siteUsage{alreadyStored: true, timestamp: p.timestamp}
 		}
-		t.timestamp = max(t.timestamp, p.timestamp+1) // whatever the clocks say, it comes behind those that are known
+		t.timestamp = max(t.timestamp, p.timestamp+1) // sort after all known updates, whatever the clocks say
 		t.total.add(p.indexEntry, now)
 		if p.author.IsAnonymous() {
 			t.anonymous.add(p.indexEntry, now)
@@ -79,6 +89,8 @@ func measureUsage(o updateOrder, k updateKey, now time.Time) siteUsage {
 	return t
 }
 
+// checkQuota returns an error response if an update of the given size would exceed a quota of the
+// site.
 func (t siteUsage) checkQuota(v site.Visit, k updateKey, size int) *errorResponse {
 	used := t.total
 	if k.author.IsAnonymous() {
@@ -93,7 +105,7 @@ func (t siteUsage) checkQuota(v site.Visit, k updateKey, size int) *errorRespons
 	return nil
 }
 
-// A party is whom a limit is for. What is zero does not matter.
+// limitKey identifies whom a limit applies to. Zero fields act as wildcards.
 type limitKey struct {
 	site      ident.ShardID
 	accountID ident.AccountID
@@ -101,18 +113,21 @@ type limitKey struct {
 	anonymous bool
 }
 
-// visitorLimitKey is a person; or for strangers an IPv4 address, or the /64 that one house has of IPv6.
+// visitorLimitKey returns the key of a single visitor. A user is identified by account. An
+// anonymous visitor is identified by IPv4 address, or by the IPv6 /64 prefix, which is what one
+// household gets.
 func visitorLimitKey(r *http.Request, v site.Visit) limitKey {
 	if v.User != "" {
 		return limitKey{accountID: v.User}
 	}
-	from, _ := netip.ParseAddrPort(r.RemoteAddr) // zero is an address like any other
+	from, _ := netip.ParseAddrPort(r.RemoteAddr) // the zero address is limited like any other
 	addr := from.Addr().Unmap().WithZone("")
 	network, _ := addr.Prefix(min(addr.BitLen(), 64))
 	return limitKey{network: network, anonymous: true}
 }
 
-// rateLimiter knows until when each party has used up what it may send.
+// rateLimiter limits how fast updates are accepted. For each key it records the time until which
+// the allowance is used up.
 type rateLimiter struct {
 	mu             sync.Mutex
 	exhaustedUntil map[limitKey]time.Time
@@ -121,7 +136,8 @@ type rateLimiter struct {
 
 func newRateLimiter() *rateLimiter { return &rateLimiter{exhaustedUntil: map[limitKey]time.Time{}} }
 
-// admit counts an update, or says when to come again.
+// admit counts one update against the rate limits. If a limit is exceeded, it returns an error that
+// says when to retry.
 func (p *rateLimiter) admit(r *http.Request, v site.Visit, now time.Time) *errorResponse {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -144,13 +160,14 @@ func (p *rateLimiter) admit(r *http.Request, v site.Visit, now time.Time) *error
 	return nil
 }
 
-// nextAllowance returns until when a party that may send n in a span has used it up with one more, and how long that one must wait.
+// nextAllowance applies a limit of n updates per window to one more update. It returns the time
+// until which the allowance of k would then be used up, and how long the update must wait.
 func (p *rateLimiter) nextAllowance(k limitKey, now time.Time, n, window time.Duration) (until time.Time, wait time.Duration) {
 	until = now.Add(max(p.exhaustedUntil[k].Sub(now), 0) + window/n)
 	return until, until.Sub(now) - window
 }
 
-// longPollLimiter counts the requests that wait for news.
+// longPollLimiter counts and limits the requests that are waiting for new updates.
 type longPollLimiter struct {
 	mu            sync.Mutex
 	activePolls   map[limitKey]int
@@ -161,7 +178,8 @@ func newLongPollLimiter() *longPollLimiter {
 	return &longPollLimiter{activePolls: map[limitKey]int{}, shutdownChans: map[*http.Server]chan struct{}{}}
 }
 
-// acquire counts one in until leave is called, which is nil when there are too many. Ending is closed when its door shuts.
+// acquire counts a request as waiting until release is called. It returns a nil release if too many
+// requests are waiting. The shutdown channel is closed when the request's HTTP server shuts down.
 func (w *longPollLimiter) acquire(r *http.Request, v site.Visit) (shutdown <-chan struct{}, release func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -182,6 +200,8 @@ func (w *longPollLimiter) acquire(r *http.Request, v site.Visit) (shutdown <-cha
 	}
 }
 
+// shutdownChan returns a channel that is closed when the HTTP server of r shuts down, or nil if r
+// has no server. The caller must hold w.mu.
 func (w *longPollLimiter) shutdownChan(r *http.Request) <-chan struct{} {
 	srv, _ := r.Context().Value(http.ServerContextKey).(*http.Server)
 	if srv != nil && w.shutdownChans[srv] == nil {

@@ -8,16 +8,19 @@ import (
 	"strings"
 )
 
-// An order is updates as they came to this box. Another box may have another: those of a house that was
-// cut off come late. It is only ever added to, so a copy stays what it is.
+// updateOrder is a list of updates in the order in which they arrived at this box. Another box may
+// have a different order, because the updates of a partitioned house arrive late. An order is only
+// ever appended to, so a copy of the slice stays valid.
 type updateOrder []orderedEntry
 
+// orderedEntry is one update at its position in an updateOrder.
 type orderedEntry struct {
 	*indexEntry
-	// prefixHash stands for this update and all before it, in whatever order.
+	// prefixHash is an order-independent hash of this update and all updates before it.
 	prefixHash uint64
 }
 
+// withAppended returns the order with e added at its end.
 func (o updateOrder) withAppended(e *indexEntry) updateOrder {
 	h := sha256.Sum256([]byte(e.path()))
 	sum := binary.BigEndian.Uint64(h[:])
@@ -27,7 +30,7 @@ func (o updateOrder) withAppended(e *indexEntry) updateOrder {
 	return append(o, orderedEntry{e, sum})
 }
 
-// filter returns a new order of those that stay.
+// filter returns a new order with only the updates for which keep returns true.
 func (o updateOrder) filter(keep func(*indexEntry) bool) (rest updateOrder) {
 	for _, p := range o {
 		if keep(p.indexEntry) {
@@ -37,8 +40,9 @@ func (o updateOrder) filter(keep func(*indexEntry) bool) (rest updateOrder) {
 	return rest
 }
 
-// cursor describes what a browser has that was given all of the order: sets of updates, each by its number and
-// sum; all of them first, then ever fewer. It says nothing of times or of this box.
+// cursor returns the cursor of a browser that has received the whole order. A cursor lists prefixes
+// of the order, each as its length and hash: first the whole order, then ever shorter prefixes. It
+// contains no times and nothing specific to this box.
 func (o updateOrder) cursor() string {
 	var prefixes []string
 	for back := 0; back < len(o); back = max(1, 3*back) {
@@ -48,8 +52,9 @@ func (o updateOrder) cursor() string {
 	return strings.Join(prefixes, "-")
 }
 
-// receivedCount returns how many at the beginning of the order a browser with a mark has for sure. It may have
-// more, and knows them when they come again: so nothing is missed, whichever box made the mark.
+// receivedCount returns how many updates at the start of the order a browser with the given cursor
+// is certain to have. The browser may have more, and recognizes them when they are sent again. It
+// therefore misses no update, whichever box made the cursor.
 func (o updateOrder) receivedCount(cursor string) int {
 	for prefix := range strings.SplitSeq(cursor, "-") {
 		count, sum, _ := strings.Cut(prefix, ".")

@@ -18,34 +18,40 @@ import (
 )
 
 const (
-	// longPollTimeout stays below what routers and proxies give a silent connection.
+	// longPollTimeout is shorter than the time for which routers and proxies keep an idle
+	// connection open.
 	longPollTimeout = 25 * time.Second
-	// A page of updates ends at so many, or behind so many bytes.
+	// A page ends once it has maxUpdatesPerPage updates or its size has reached maxBytesPerPage.
 	maxUpdatesPerPage, maxBytesPerPage = 1000, 1 << 20
-	// recordReadTimeout is for one record; readers of them work side by side, for they may lie in another house.
+	// recordReadTimeout applies to reading one record. Up to maxConcurrentIO records are read in
+	// parallel, because they may be stored in another house.
 	recordReadTimeout, maxConcurrentIO = 5 * time.Second, 16
 	maxCacheBytes                      = 8 << 20
 )
 
-// updatesPage is the answer to GET /_updates?after=MARK&wait=1&begun=N.
+// updatesPage is the response to GET /_updates?after=CURSOR&wait=1&begun=N.
 type updatesPage struct {
 	Updates []deliveredUpdate `json:"updates"`
-	// Cursor is what to ask with next; More says that there is no need to wait then.
+	// Cursor is the value of "after" for the next request. More reports that further updates are
+	// available, so that request need not wait.
 	Cursor string `json:"mark"`
 	More   bool   `json:"more,omitempty"`
-	// ResetTime grows when makers take updates away: what a browser has worked out before is then wrong.
+	// ResetTime increases when the site's editors remove updates. Any state that a browser has
+	// derived from earlier updates is then invalid.
 	ResetTime int64 `json:"begun"`
-	// PauseSeconds is how many seconds the browser shall wait by itself.
+	// PauseSeconds is how long the browser must wait before it polls again.
 	PauseSeconds int `json:"pause,omitempty"`
 }
 
+// deliveredUpdate is one update as it is sent to a browser.
 type deliveredUpdate struct {
 	ID     string          `json:"id"`
 	Author Address         `json:"by"`
 	Update json.RawMessage `json:"update"`
 }
 
-// serveUpdates answers with the updates behind a mark; with wait, as soon as there are any.
+// serveUpdates responds with the updates after a cursor. With the "wait" parameter it is a long
+// poll that responds as soon as there are any.
 func (s *Server) serveUpdates(w http.ResponseWriter, r *http.Request, v site.Visit) {
 	if apiErr := s.requireApp(r.Context(), v); apiErr != nil {
 		apiErr.send(w, r)
@@ -59,9 +65,11 @@ func (s *Server) serveUpdates(w http.ResponseWriter, r *http.Request, v site.Vis
 	writeResponse(w, r, http.StatusOK, "application/json", encodeJSON(p))
 }
 
+// awaitUpdates returns the next page of updates. If there is nothing new and the request has the
+// "wait" parameter, it first waits up to longPollTimeout for a change.
 func (s *Server) awaitUpdates(r *http.Request, v site.Visit) (updatesPage, error) {
 	q, files := r.URL.Query(), s.cfg.Sites.ReadOnlyView(v.Site)
-	knownReset, _ := strconv.ParseInt(q.Get("begun"), 10, 64) // zero: none is known
+	knownReset, _ := strconv.ParseInt(q.Get("begun"), 10, 64) // zero means that the client knows of no reset
 	p, err := s.pageAfter(r.Context(), v, files, q.Get("after"))
 	hasResult := func() bool { return err != nil || len(p.Updates) > 0 || p.More || p.ResetTime > knownReset }
 	if hasResult() || !q.Has("wait") {
@@ -92,6 +100,7 @@ func (s *Server) awaitUpdates(r *http.Request, v site.Visit) (updatesPage, error
 	}
 }
 
+// pageAfter returns the page of updates that follows cursor.
 func (s *Server) pageAfter(ctx context.Context, v site.Visit, files *space.FS, cursor string) (updatesPage, error) {
 	l := s.indexFor(v.Site.ID)
 	snapshot, err := l.snapshot(ctx, files)
@@ -109,7 +118,8 @@ func (s *Server) pageAfter(ctx context.Context, v site.Visit, files *space.FS, c
 	return updatesPage{Updates: updates, Cursor: snapshot.order[:to].cursor(), More: to < len(snapshot.order), ResetTime: snapshot.resetTime}, err
 }
 
-// readUpdates returns updates up to the first that cannot be read now.
+// readUpdates reads the wanted updates in parallel. It returns those before the first update that
+// cannot be read at the moment.
 func (s *Server) readUpdates(ctx context.Context, l *updateIndex, files *space.FS, wanted updateOrder) ([]deliveredUpdate, error) {
 	updates := make([]deliveredUpdate, len(wanted))
 	group, groupCtx := errgroup.WithContext(ctx)
@@ -138,25 +148,30 @@ func (s *Server) readUpdates(ctx context.Context, l *updateIndex, files *space.F
 	return updates, ctx.Err()
 }
 
+// errUpdateDeferred stops readUpdates after an unreadable update has been deferred.
 var errUpdateDeferred = errors.New("put off")
 
-// isUpdateUnavailable reports whether an error is that of one update, and not of all.
+// isUpdateUnavailable reports whether err affects only the update e, rather than all updates of the
+// site.
 func isUpdateUnavailable(e *indexEntry, err error) bool {
 	return errors.Is(err, space.ErrNotFound) || errors.Is(err, space.ErrContentUnavailable) || e.size > maxInlineUpdateBytes && errors.Is(err, context.DeadlineExceeded)
 }
 
-// updateCache keeps what was read last, of all sites: a new update is read once, however many wait for it.
+// updateCache holds the most recently read updates of all sites, so that a new update is read once
+// however many requests are waiting for it.
 type updateCache struct {
 	mu        sync.Mutex
 	updates   map[updateCacheKey]json.RawMessage
 	sizeBytes int
 }
 
+// updateCacheKey identifies one version of an update in an updateCache.
 type updateCacheKey struct {
 	updateKey
 	version catalog.WriteID
 }
 
+// load returns the JSON of an update, reading its file on a cache miss.
 func (c *updateCache) load(ctx context.Context, files *space.FS, e *indexEntry) (json.RawMessage, error) {
 	c.mu.Lock()
 	update, ok := c.updates[updateCacheKey{e.updateKey, e.version}]
@@ -176,6 +191,6 @@ func (c *updateCache) load(ctx context.Context, files *space.FS, e *indexEntry) 
 		c.updates, c.sizeBytes = map[updateCacheKey]json.RawMessage{}, 0
 	}
 	c.updates[updateCacheKey{e.updateKey, e.version}] = rec.Update
-	c.sizeBytes += len(rec.Update) + 128 // and its place in the map
+	c.sizeBytes += len(rec.Update) + 128 // plus the overhead of the map entry
 	return rec.Update, nil
 }

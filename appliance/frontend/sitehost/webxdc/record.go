@@ -15,42 +15,48 @@ import (
 	"redhen/provision/ident"
 )
 
-// What is stored. An update is folder/X/ADDRESS-ID.json, where X is the first letter of its ID: the digests of
-// 32 small folders tell where something is new, and no box lists all names again.
+// The storage layout. Each update is a file X/ADDRESS-ID.json in updatesDir, where X is the first
+// character of its ID. The digests of these 32 small folders show where something is new, so a box
+// never has to list all names again.
 const (
 	updatesDir = site.DataDir + "/updates"
-	// resetMarkerFile changes its time whenever makers take updates away.
+	// resetMarkerFile gets a new modification time whenever the site's editors remove updates.
 	resetMarkerFile = site.DataDir + "/begun.json"
 	updateFileExt   = ".json"
 )
 
-// updateRecord is what stands in the file of an update.
+// updateRecord is the content of the file of one update.
 type updateRecord struct {
-	// Name is what its writer was called; makers see it, apps do not.
+	// Name is the author's display name at the time. The site's editors can see it, but apps
+	// cannot.
 	Name string `json:"name"`
-	// Update is what the app gave to sendUpdate.
+	// Update is the value that the app passed to sendUpdate.
 	Update json.RawMessage `json:"update"`
 }
 
-// Address is a visitor as apps know them, webxdc's selfAddr: the same at all houses, another at every site.
+// Address is the pseudonym by which apps know a visitor, webxdc's selfAddr. It is the same at all
+// houses and different at every site.
 type Address string
 
-// The first letter of an Address.
+// The first character of an Address tells users of the circle from anonymous visitors.
 const (
 	userAddressPrefix      = "c"
 	anonymousAddressPrefix = "s"
 )
 
+// userAddress returns the address of a user of the circle at the site s.
 func userAddress(s site.Site, who ident.AccountID) Address {
 	return Address(userAddressPrefix + shortHash("person", s.ID.String(), string(who)))
 }
 
-// anonymousAddress is whoever knows a secret, which their browser keeps.
+// anonymousAddress returns the address of an anonymous visitor. It is derived from a secret that
+// the visitor's browser stores.
 func anonymousAddress(s site.Site, secret string) Address {
 	return Address(anonymousAddressPrefix + shortHash("stranger", s.ID.String(), secret))
 }
 
-// IsAnonymous reports whether it is somebody who has not shown that they are of the circle.
+// IsAnonymous reports whether the address belongs to a visitor who has not authenticated as a user
+// of the circle.
 func (a Address) IsAnonymous() bool { return strings.HasPrefix(string(a), anonymousAddressPrefix) }
 
 const (
@@ -58,7 +64,7 @@ const (
 	hashLength   = 16
 )
 
-// shortHash returns hashLength letters that stand for its parts.
+// shortHash returns the SHA-256 hash of parts as hashLength base32 characters.
 func shortHash(parts ...string) string {
 	h := sha256.New()
 	for _, p := range parts {
@@ -68,7 +74,8 @@ func shortHash(parts ...string) string {
 	return strings.ToLower(base32.StdEncoding.EncodeToString(h.Sum(nil)[:hashLength*5/8]))
 }
 
-// A key names an update. Its id follows from what was sent, so the same update has the same key at every house.
+// updateKey identifies an update. The id is derived from what the browser sent, so the same update
+// has the same key at every house.
 type updateKey struct {
 	author Address
 	id     string
@@ -80,7 +87,8 @@ func (k updateKey) path() string {
 	return k.bucketDir() + "/" + string(k.author) + "-" + k.id + updateFileExt
 }
 
-// parseUpdateKey is false for whatever else makers may have put there.
+// parseUpdateKey returns the key of an update's file. It returns false for any other file that the
+// site's editors may have put in the folder.
 func parseUpdateKey(file space.Info) (updateKey, bool) {
 	author, id, _ := strings.Cut(strings.TrimSuffix(file.Name, updateFileExt), "-")
 	k := updateKey{Address(author), id}
@@ -88,7 +96,8 @@ func parseUpdateKey(file space.Info) (updateKey, bool) {
 	return k, ok && k.path() == file.Path
 }
 
-// readRecord returns a record; one without an Update when the file has something else.
+// readRecord reads the file of an update. It returns a record with a nil Update if the file has
+// invalid content.
 func readRecord(ctx context.Context, files *space.FS, k updateKey) (rec updateRecord, err error) {
 	f, err := files.Open(ctx, k.path())
 	if err != nil {
@@ -105,7 +114,7 @@ func readRecord(ctx context.Context, files *space.FS, k updateKey) (rec updateRe
 	return rec, nil
 }
 
-// isValidUpdate reports whether JSON is an object with a payload.
+// isValidUpdate reports whether raw is a JSON object with a "payload" member.
 func isValidUpdate(raw json.RawMessage) bool {
 	var fields map[string]json.RawMessage
 	return utf8.Valid(raw) && json.Unmarshal(raw, &fields) == nil && fields["payload"] != nil

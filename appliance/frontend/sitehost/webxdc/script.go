@@ -10,19 +10,22 @@ import (
 	"redhen/appliance/feature/site"
 )
 
-// scriptFiles are those of webxdc.js. They share one function, in the order of their names.
+// scriptFiles holds the source files of webxdc.js. They are concatenated in name order into the
+// body of one function.
 //
 //go:embed script/*.js
 var scriptFiles embed.FS
 
-// scriptConfig is all that a page learns of its visitor.
+// scriptConfig is the configuration passed to webxdc.js. It is all that a page learns about its
+// visitor.
 type scriptConfig struct {
-	// Site tells what a browser keeps for this site from what it keeps for another.
+	// Site separates what a browser stores for this site from what it stores for other sites.
 	Site string  `json:"site"`
 	Base string  `json:"base"`
 	Addr Address `json:"addr"`
 	Name string  `json:"name"`
-	// Secret is for a stranger whose browser has none yet; Ask is where one of the circle shows who they are.
+	// Secret is a new secret for an anonymous visitor whose browser has none yet. LoginURL is where
+	// a user of the circle can authenticate.
 	Secret   string `json:"secret,omitempty"`
 	LoginURL string `json:"ask,omitempty"`
 
@@ -34,7 +37,7 @@ type scriptConfig struct {
 	Messages           map[string]string `json:"words"`
 }
 
-// serveScript answers with webxdc.js, made for this visitor.
+// serveScript responds with webxdc.js, configured for this visitor.
 func (s *Server) serveScript(w http.ResponseWriter, r *http.Request, v site.Visit) {
 	cfg := scriptConfig{
 		Site: shortHash("site", v.Site.ID.String()), Base: v.BasePath, Addr: userAddress(v.Site, v.User), Name: v.DisplayName,
@@ -44,21 +47,22 @@ func (s *Server) serveScript(w http.ResponseWriter, r *http.Request, v site.Visi
 		cfg.Secret, cfg.LoginURL, cfg.SendIntervalMillis = rand.Text(), v.LoginURL, 60_000/maxAnonymousUpdatesPerMinute
 		cfg.Addr = anonymousAddress(v.Site, cfg.Secret)
 	}
-	snapshot, _ := s.indexFor(v.Site.ID).snapshot(r.Context(), s.cfg.Sites.ReadOnlyView(v.Site)) // else the page hears of it when it asks
+	snapshot, _ := s.indexFor(v.Site.ID).snapshot(r.Context(), s.cfg.Sites.ReadOnlyView(v.Site)) // on error, the page learns the reset time when it polls
 	cfg.ResetTime = snapshot.resetTime
 	script := []byte("((setup) => {\n\"use strict\";\nif (window.webxdc) return;\n")
-	names, _ := fs.Glob(scriptFiles, "script/*.js") // they are embedded
+	names, _ := fs.Glob(scriptFiles, "script/*.js") // never fails: the files are embedded
 	for _, name := range names {
 		b, _ := scriptFiles.ReadFile(name)
 		script = append(script, b...)
 	}
 	script = append(append(append(script, "})("...), encodeJSON(cfg)...), ");\n"...)
-	if v.BasePath == "/" { // a neighbour's page would get it with this visitor's cookie
+	if v.BasePath == "/" { // otherwise a page of a sibling site could load the script with this visitor's cookie
 		w.Header().Set("Cross-Origin-Resource-Policy", "same-origin")
 	}
 	writeResponse(w, r, http.StatusOK, "text/javascript", script)
 }
 
+// scriptMessages returns the messages that webxdc.js shows, in the visitor's language.
 func scriptMessages(v site.Visit) map[string]string {
 	messages := map[string]string{"large": tooLargeMessage(v)}
 	for _, k := range []string{

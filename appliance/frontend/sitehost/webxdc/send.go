@@ -19,9 +19,10 @@ import (
 
 // sendRequest is the body of POST /_updates.
 type sendRequest struct {
-	// Key is by chance, and the same in every try.
+	// Key is a random idempotency key. It is the same in every retry.
 	Key string `json:"key"`
-	// Author is whom the page took its visitor for. A stranger proves it by their Secret, and says a Name.
+	// Author is the address that the page believes its visitor to have. An anonymous visitor proves
+	// it with Secret, and supplies a Name.
 	Author Address `json:"as"`
 	Secret string  `json:"secret"`
 	Name   string  `json:"name"`
@@ -29,22 +30,23 @@ type sendRequest struct {
 	Update json.RawMessage `json:"update"`
 }
 
-// sendResponse is the answer to it.
+// sendResponse is the response to a sendRequest.
 type sendResponse struct {
 	ID string `json:"id"`
-	// Copies is in how many houses it is; Replicating says that it is in one of several.
+	// Copies is the number of houses that have the update. Replicating reports that the circle has
+	// several houses, but only one has the update so far.
 	Copies      int  `json:"kept"`
 	Replicating bool `json:"onItsWay,omitempty"`
 }
 
 const (
 	maxKeyLength  = 64
-	maxNameLength = 40 // letters
-	// bodyReadTimeout is for the bytes of one letter.
+	maxNameLength = 40 // in runes
+	// bodyReadTimeout limits the time for reading the body of one request.
 	bodyReadTimeout = time.Minute
 )
 
-// serveSend keeps one update, and answers when it is on a disk.
+// serveSend stores one update, and responds once the update is on disk.
 func (s *Server) serveSend(w http.ResponseWriter, r *http.Request, v site.Visit) {
 	in, apiErr := s.readSendRequest(w, r, v)
 	var out sendResponse
@@ -58,7 +60,7 @@ func (s *Server) serveSend(w http.ResponseWriter, r *http.Request, v site.Visit)
 	writeResponse(w, r, http.StatusOK, "application/json", encodeJSON(out))
 }
 
-// readSendRequest reads a letter, if it may come.
+// readSendRequest checks that the request is allowed, and then reads and validates its body.
 func (s *Server) readSendRequest(w http.ResponseWriter, r *http.Request, v site.Visit) (in sendRequest, apiErr *errorResponse) {
 	if !isSameOrigin(r, v) {
 		return in, &errorResponse{status: http.StatusForbidden, Message: v.Translator.Translate("shared.elsewhere")}
@@ -77,7 +79,7 @@ func (s *Server) readSendRequest(w http.ResponseWriter, r *http.Request, v site.
 		return in, storageErrorResponse(v, err)
 	}
 	control := http.NewResponseController(w)
-	control.SetReadDeadline(time.Now().Add(bodyReadTimeout)) // not every door has deadlines
+	control.SetReadDeadline(time.Now().Add(bodyReadTimeout)) // may fail: not every listener supports deadlines
 	b, err := io.ReadAll(http.MaxBytesReader(w, r.Body, int64(maxUpdateSizeFor(v))+1<<10))
 	if err == nil {
 		control.SetReadDeadline(time.Time{})
@@ -94,16 +96,18 @@ func (s *Server) readSendRequest(w http.ResponseWriter, r *http.Request, v site.
 	return in, nil
 }
 
+// tooLargeMessage returns the translated error message for an update above the visitor's size
+// limit.
 func tooLargeMessage(v site.Visit) string {
 	return v.Translator.Translate("shared.large", "size", v.Translator.FormatBytes(int64(maxUpdateSizeFor(v))))
 }
 
-// isSameOrigin reports whether a request is not that of another site's page. In the sandbox no page has an
-// origin; there the ticket in the address is what others lack.
+// isSameOrigin reports whether a request is not from a page of another site. Sandboxed pages have
+// no origin. For them, the access ticket in the URL is what other pages lack.
 func isSameOrigin(r *http.Request, v site.Visit) bool {
 	switch origin := r.Header.Get("Origin"); {
 	case origin == "":
-		return true // no browser
+		return true // the client is not a browser
 	case origin == "null":
 		return v.BasePath != "/" || r.Header.Get("Sec-Fetch-Site") == "same-origin"
 	default:
@@ -111,7 +115,8 @@ func isSameOrigin(r *http.Request, v site.Visit) bool {
 	}
 }
 
-// verifyAuthor returns under which account and name a letter is kept; false when it is not from whom it says.
+// verifyAuthor returns the account and the display name under which the update is stored. It
+// returns false if the request does not come from the author that it names.
 func (in sendRequest) verifyAuthor(v site.Visit) (who ident.AccountID, name string, ok bool) {
 	if in.Author.IsAnonymous() {
 		return "", sanitizeName(in.Name), in.Secret != "" && in.Author == anonymousAddress(v.Site, in.Secret)
@@ -119,13 +124,16 @@ func (in sendRequest) verifyAuthor(v site.Visit) (who ident.AccountID, name stri
 	return v.User, v.DisplayName, v.User != "" && in.Author == userAddress(v.Site, v.User)
 }
 
+// sanitizeName collapses whitespace, control and bidirectional formatting characters into single
+// spaces, and truncates the name to maxNameLength.
 func sanitizeName(name string) string {
 	parts := strings.FieldsFunc(name, func(r rune) bool { return unicode.IsSpace(r) || unicode.In(r, unicode.Cc, unicode.Bidi_Control) })
 	runes := []rune(strings.Join(parts, " "))
 	return string(runes[:min(len(runes), maxNameLength)])
 }
 
-// storeUpdate writes an update. One that is there is written again, which changes nothing and tells where it is kept.
+// storeUpdate writes an update. An update that already exists is written again, which changes
+// nothing but reports how many houses have it.
 func (s *Server) storeUpdate(ctx context.Context, v site.Visit, in sendRequest) (sendResponse, *errorResponse) {
 	who, name, ok := in.verifyAuthor(v)
 	if !ok {
@@ -147,7 +155,8 @@ func (s *Server) storeUpdate(ctx context.Context, v site.Visit, in sendRequest) 
 	return sendResponse{ID: k.id, Copies: copies, Replicating: copies < 2 && s.cfg.HouseCount() > 1}, nil
 }
 
-// writeRecord writes a record, and the folders that it needs. It returns in how many houses it is kept.
+// writeRecord writes a record, and creates its parent folders if they are missing. It returns the
+// number of houses that have the record.
 func writeRecord(ctx context.Context, files *space.FS, p string, body []byte, at time.Time) (int, error) {
 	try := func() (space.WriteResult, error) {
 		return files.Put(ctx, p, bytes.NewReader(body), space.PutOptions{LastWriterWins: true, ModTime: at, Size: int64(len(body))})

@@ -1,5 +1,6 @@
-// Package webxdc lets the visitors of a site share something: it gives pages the interface of webxdc
-// (https://webxdc.org/docs/spec/), and keeps what they send as records. Nothing of an app runs on the box.
+// Package webxdc lets the visitors of a hosted site share data. It gives the site's pages the
+// webxdc API (https://webxdc.org/docs/spec/), and stores each update that they send as a record in
+// the site's space, which is the replicated file tree of the site. No app code runs on the box.
 package webxdc
 
 import (
@@ -19,25 +20,28 @@ import (
 	"redhen/provision/ident"
 )
 
-// SiteOpener opens sites; site.Sites is one.
+// SiteOpener opens the file trees of sites. [site.Sites] implements it.
 type SiteOpener interface {
 	ReadOnlyView(site.Site) *space.FS
 	VisitorDataView(s site.Site, who ident.AccountID) *space.FS
 }
 
-// Config is what a Server stands on.
+// Config holds the dependencies of a Server.
 type Config struct {
-	// Sites is required.
+	// Sites opens the files of sites. It is required.
 	Sites SiteOpener
-	// HouseCount counts those of the circle; nil means several.
+	// HouseCount returns the number of houses in the circle. If it is nil, the circle is assumed to
+	// have several.
 	HouseCount func() int
-	// Thumbnails makes pictures smaller; nil means a Maker of its own.
+	// Thumbnails scales images down. If it is nil, the Server creates its own
+	// [thumbnail.Generator].
 	Thumbnails *thumbnail.Generator
-	// Now is the clock; nil means time.Now.
+	// Now returns the current time. If it is nil, time.Now is used.
 	Now func() time.Time
 }
 
-// Server answers what apps ask for. A box has one, so that its bounds hold for the box.
+// Server handles the requests of webxdc apps. A box has a single Server, so that its limits apply
+// to the whole box.
 type Server struct {
 	cfg        Config
 	next       site.Server
@@ -51,8 +55,8 @@ type Server struct {
 
 var _ site.Server = (*Server)(nil)
 
-// New returns a Server that leaves all other requests to next. It has nothing to close: requests that
-// wait are answered when their http.Server shuts down.
+// New returns a Server that passes all requests other than those of apps to next. A Server need not
+// be closed: pending long polls are answered when their http.Server shuts down.
 func New(cfg Config, next site.Server) *Server {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
@@ -66,7 +70,7 @@ func New(cfg Config, next site.Server) *Server {
 	return &Server{cfg: cfg, next: next, longPolls: newLongPollLimiter(), rateLimits: newRateLimiter(), cache: &updateCache{}, indexes: map[ident.ShardID]*updateIndex{}}
 }
 
-// ServeSite answers /webxdc.js in any folder, /_updates and /_file.
+// ServeSite serves webxdc.js in any folder, /_updates and /_file.
 func (s *Server) ServeSite(w http.ResponseWriter, r *http.Request, v site.Visit) {
 	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
 	switch {
@@ -83,10 +87,11 @@ func (s *Server) ServeSite(w http.ResponseWriter, r *http.Request, v site.Visit)
 	}
 }
 
-// maxCachedIndexes is of how many sites a box remembers what they have.
+// maxCachedIndexes is the number of sites for which a box keeps an index in memory.
 const maxCachedIndexes = 32
 
-// indexFor returns the list of a site. That which was not asked for the longest time makes room.
+// indexFor returns the index of a site, creating it if necessary. If the cache is full, the least
+// recently used index is evicted.
 func (s *Server) indexFor(id ident.ShardID) *updateIndex {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -100,6 +105,8 @@ func (s *Server) indexFor(id ident.ShardID) *updateIndex {
 	return s.indexes[id]
 }
 
+// leastRecentlyUsed returns the site whose index was used least recently. The caller must hold
+// s.mu.
 func (s *Server) leastRecentlyUsed() (id ident.ShardID) {
 	var oldest *updateIndex
 	for other, l := range s.indexes {
@@ -110,16 +117,18 @@ func (s *Server) leastRecentlyUsed() (id ident.ShardID) {
 	return id
 }
 
-// A refusal is why a request was not done, as the script hears it.
+// errorResponse is the JSON error response that tells webxdc.js why a request failed.
 type errorResponse struct {
 	status int
-	// Message is a sentence for the visitor.
+	// Message is a translated sentence to show to the visitor.
 	Message string `json:"why"`
-	// RetryAfterSeconds is in how many seconds it may work; zero when it will not.
+	// RetryAfterSeconds is the delay after which a retry may succeed. It is zero if a retry will
+	// not help.
 	RetryAfterSeconds int `json:"again,omitempty"`
 }
 
-// storageErrorResponse turns an error of a space into a refusal. Visitors do not learn whose room it is, or which box.
+// storageErrorResponse converts an error of a space into an error response. The response does not
+// reveal whose quota or which box is involved.
 func storageErrorResponse(v site.Visit, err error) *errorResponse {
 	if status := space.ExplainError(err).Status; status == http.StatusInsufficientStorage {
 		return &errorResponse{status: status, Message: v.Translator.Translate("shared.full")}
@@ -134,7 +143,8 @@ func (e *errorResponse) send(w http.ResponseWriter, r *http.Request) {
 	writeResponse(w, r, e.status, "application/json", encodeJSON(e))
 }
 
-// writeResponse sends what is made for one visitor and one moment.
+// writeResponse writes a response that is specific to one visitor and must not be cached. It
+// compresses large bodies if the client accepts gzip.
 func writeResponse(w http.ResponseWriter, r *http.Request, status int, contentType string, body []byte) {
 	h := w.Header()
 	h.Set("Content-Type", contentType+"; charset=utf-8")
@@ -143,21 +153,22 @@ func writeResponse(w http.ResponseWriter, r *http.Request, status int, contentTy
 	var to io.Writer = w
 	if len(body) > 4<<10 && strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
 		h.Set("Content-Encoding", "gzip")
-		gz, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // the level exists
+		gz, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // never fails: the level is valid
 		defer gz.Close()
 		to = gz
 	}
 	w.WriteHeader(status)
-	to.Write(body) // who has gone asks again
+	to.Write(body) // on error the client has disconnected, and will ask again
 }
 
-// encodeJSON returns JSON that is no longer than what a browser makes of the same value.
+// encodeJSON encodes v without HTML escaping, so that the JSON is no longer than a browser's
+// encoding of the same value.
 func encodeJSON(v any) []byte {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
 	if err := e.Encode(v); err != nil {
-		panic(err) // raw parts were checked when they were read
+		panic(err) // raw JSON parts were validated when they were read
 	}
 	return b.Bytes()
 }

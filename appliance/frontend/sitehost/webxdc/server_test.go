@@ -32,7 +32,7 @@ func TestSend_StoresUpdateOnceUnderAuthorAccount(t *testing.T) {
 	}
 	bob.wantPayloads("milk " + large + " eggs")
 	bob.wantPayloads("")
-	h.server = New(h.server.cfg, h) // after a start they are in the same order
+	h.server = New(h.server.cfg, h) // the order is the same after a restart
 	ann.wantPayloads("milk " + large + " eggs")
 	p := updateKey{userAddress(ann.visit.Site, "ann"), first.ID}.path()
 	if versions, err := h.editorFS.Versions(t.Context(), p); err != nil || len(versions) != 1 || versions[0].Author != "ann" {
@@ -63,7 +63,9 @@ func TestSend_OrdersAfterKnownUpdatesDespiteClockSkew(t *testing.T) {
 	ann.wantPayloads("1 2 3 4")
 }
 
-// Three houses get the same updates in orders of their own, and a browser asks any of them at any time.
+// TestCursor_SkipsNoUpdateAtAnyHouse has three houses receive updates in different orders, while a
+// browser polls any of them at any time. The cursor must never skip an update that the browser
+// lacks.
 func TestCursor_SkipsNoUpdateAtAnyHouse(t *testing.T) {
 	for seed := range uint64(200) {
 		rng := rand.New(rand.NewPCG(seed, 1))
@@ -124,7 +126,7 @@ func TestPoll_UnreadableUpdateDoesNotBlockOthers(t *testing.T) {
 	}
 }
 
-// seedUpdates stores updates, past the limits of pace.
+// seedUpdates stores n updates directly, bypassing the rate limits.
 func (h *testEnv) seedUpdates(n int) {
 	for i := range n {
 		_, err := writeRecord(h.Context(), h.editorFS, updateKey{userAddress(site.Site{}, "ann"), shortHash(strconv.Itoa(i))}.path(), []byte(`{"update":{"payload":"x"}}`), time.Now())
@@ -171,7 +173,7 @@ func TestLongPoll_EndsOnServerShutdown(t *testing.T) {
 	visit, entered := h.newVisitor("ann").visit, make(chan struct{})
 	visit.Path = "/_updates"
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		_, release := h.server.longPolls.acquire(r, visit) // so that the door is known before it shuts
+		_, release := h.server.longPolls.acquire(r, visit) // registers the shutdown hook before the server shuts down
 		release()
 		close(entered)
 		h.server.ServeSite(w, r, visit)
@@ -252,7 +254,7 @@ func TestSiteUsage_EnforcesQuotas(t *testing.T) {
 		n                           int
 		size                        int64
 		age                         time.Duration
-		userStatus, anonymousStatus int // their answers; zero is yes
+		userStatus, anonymousStatus int // expected HTTP status; zero means accepted
 	}{
 		{"c", maxUpdatesPerDay - 1, 1, 0, 0, 0},
 		{"c", maxUpdatesPerDay, 1, 0, 429, 429},
@@ -359,7 +361,7 @@ func FuzzMark(f *testing.F) {
 	})
 }
 
-// BenchmarkAnUpdateAtAFullSite sends one, and hears it.
+// BenchmarkAnUpdateAtAFullSite measures sending one update to a nearly full site and receiving it.
 func BenchmarkAnUpdateAtAFullSite(b *testing.B) {
 	h := newTestEnv(b)
 	h.seedUpdates(maxUpdatesPerSite - 5000)

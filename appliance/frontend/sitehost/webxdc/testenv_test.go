@@ -21,13 +21,13 @@ import (
 
 const testOrigin = "https://eggs.hens.example"
 
-// testEnv is a box with one site, which is an app.
+// testEnv simulates a box that hosts one site, which is a webxdc app.
 type testEnv struct {
 	testing.TB
 	*spacetest.Store
 	server        *Server
 	editorFS      *space.FS
-	listedEntries atomic.Int64 // that were listed
+	listedEntries atomic.Int64 // total number of directory entries listed
 }
 
 func newTestEnv(t testing.TB) *testEnv {
@@ -44,11 +44,13 @@ func (h *testEnv) VisitorDataView(_ site.Site, who ident.AccountID) *space.FS {
 	return space.New(space.Config{Store: listCountingStore{h.Store, &h.listedEntries}, Account: who})
 }
 
-// ServeSite stands for the files of the site.
+// ServeSite stands in for the handler of the site's static files. It always responds with status
+// 418.
 func (h *testEnv) ServeSite(w http.ResponseWriter, _ *http.Request, _ site.Visit) {
 	w.WriteHeader(http.StatusTeapot)
 }
 
+// listCountingStore is a store that counts the directory entries that it lists.
 type listCountingStore struct {
 	*spacetest.Store
 	listedEntries *atomic.Int64
@@ -67,6 +69,7 @@ func (h *testEnv) mustSucceed(err error) {
 	}
 }
 
+// writeFile writes a file of the site as its editor, creating parent folders as needed.
 func (h *testEnv) writeFile(p, content string) {
 	h.Helper()
 	dir, _ := space.Split(p)
@@ -76,15 +79,15 @@ func (h *testEnv) writeFile(p, content string) {
 	h.mustSucceed(err)
 }
 
-// testVisitor is a browser at a house.
+// testVisitor simulates a browser that visits the site at one box.
 type testVisitor struct {
 	*testEnv
 	visit                  site.Visit
-	remoteAddr, pageOrigin string // its address, and the origin of its page
+	remoteAddr, pageOrigin string // the client's address, and the origin of its page
 	cursor                 string
 }
 
-// newVisitor is a person of the circle; for "" a stranger.
+// newVisitor returns a browser of the given user, or of an anonymous visitor if who is empty.
 func (h *testEnv) newVisitor(who ident.AccountID) *testVisitor {
 	return &testVisitor{testEnv: h, visit: site.Visit{Site: site.Site{ID: 7}, BasePath: "/", Origin: testOrigin, User: who, DisplayName: strings.ToUpper(string(who))}, pageOrigin: testOrigin}
 }
@@ -111,7 +114,8 @@ func (v *testVisitor) post(in sendRequest) *httptest.ResponseRecorder {
 	return v.do(http.MethodPost, "/_updates", string(encodeJSON(in)))
 }
 
-// sendUpdates has each payload kept, with itself as its key.
+// sendUpdates sends each payload as an update, with the start of the payload as its idempotency
+// key. It returns the last response.
 func (v *testVisitor) sendUpdates(payloads ...string) (last sendResponse) {
 	v.Helper()
 	for _, p := range payloads {
@@ -128,7 +132,8 @@ func decodeResponse[T any](t testing.TB, w *httptest.ResponseRecorder) (value T)
 	return value
 }
 
-// pollPayloads returns the payloads behind the visitor's mark, which moves on.
+// pollPayloads returns the payloads after the visitor's cursor, joined by spaces, and advances the
+// cursor.
 func (v *testVisitor) pollPayloads(query string) string {
 	v.Helper()
 	var payloads []string
@@ -144,6 +149,7 @@ func (v *testVisitor) pollPayloads(query string) string {
 	return strings.Join(payloads, " ")
 }
 
+// wantPayloads checks that the next poll returns exactly the given payloads.
 func (v *testVisitor) wantPayloads(want string) {
 	v.Helper()
 	if got := v.pollPayloads(""); got != want {

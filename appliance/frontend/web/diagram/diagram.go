@@ -1,4 +1,5 @@
-// Package diagram draws the houses of a circle as SVG, with their links and their copies.
+// Package diagram draws the houses of a circle as SVG, with the links between them and the copies
+// that each house stores. A copy is drawn as an egg in front of the house.
 package diagram
 
 import (
@@ -15,33 +16,34 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// The drawing's measures, in its own units; its width is that of a phone.
+// These are the dimensions of the diagram, in SVG user units. The width matches a phone screen.
 const (
 	diagramWidth = 360.0
-	houseSize    = 64.0 // width of a house of a small circle
+	houseSize    = 64.0 // width of a house in a small circle
 
-	labelHeight = 46.0 // from the ground of a house to below its two lines
+	labelHeight = 46.0 // from the base of a house to the bottom of its two-line label
 
-	// How wide a letter is in a broad font: of the name of a house, and of the line below.
+	// These are the widths of one character in a wide font, for the name of a house and for the
+	// status line below the name.
 	nameCharWidth, statusCharWidth = 10.0, 7.0
 )
 
-// positionedHouse is one house of the drawing: its middle, and its size.
+// positionedHouse is one house in the diagram, with the position of its center and its size.
 type positionedHouse struct {
 	status.House
 	x, y, size                     float64
-	completeCopies, possibleCopies int // copies it has completely, of those it could have
+	completeCopies, possibleCopies int // complete copies that the house has, and copies it could have
 }
 
-// RenderCircle draws the houses of a circle, how they are linked, and the copies as
-// eggs: one for each space that the house has completely. The same facts stand in
-// the table below it.
+// RenderCircle draws the houses of a circle and the links between them. Each house has one egg for
+// each space (a tree of files) of which it has a complete copy. The table below the diagram on the
+// page gives the same facts.
 func RenderCircle(r status.Report, w *i18n.Translator) template.HTML {
 	houses, height := layoutHouses(r)
 	return renderSVG(houses, height, w.Translate("drawing.label", "n", len(houses)))
 }
 
-// RenderSpace draws the houses of a circle with one egg for one space.
+// RenderSpace draws the houses of a circle, with an egg for each house's copy of the space s.
 func RenderSpace(r status.Report, s status.Space, w *i18n.Translator) template.HTML {
 	r.Houses = slices.Clone(r.Houses)
 	list, height := layoutHouses(r)
@@ -56,7 +58,7 @@ func RenderSpace(r status.Report, s status.Space, w *i18n.Translator) template.H
 	return renderSVG(list, height, w.Translate("where.label", "houses", strings.Join(s.Houses, ", ")))
 }
 
-// renderSVG draws houses whose places are known.
+// renderSVG returns the SVG for houses whose positions have been computed.
 func renderSVG(houses []positionedHouse, height float64, label string) template.HTML {
 	var b strings.Builder
 	fmt.Fprintf(&b, `<svg class="houses" viewBox="0 0 %.0f %.0f" role="img" aria-label="%s">`, diagramWidth, height, template.HTMLEscapeString(label))
@@ -70,7 +72,8 @@ func renderSVG(houses []positionedHouse, height float64, label string) template.
 	return template.HTML(b.String())
 }
 
-// layoutHouses puts this house at the bottom and the others around the ring.
+// layoutHouses positions this box's house at the bottom and the other houses around an ellipse. It
+// also returns the height of the diagram.
 func layoutHouses(r status.Report) (list []positionedHouse, height float64) {
 	n := len(r.Houses)
 	size, rx, ry := houseSize, 122.0, 78.0
@@ -107,7 +110,7 @@ func layoutHouses(r status.Report) (list []positionedHouse, height float64) {
 	return list, top + lowest + size*0.62 + 42
 }
 
-// drawLink draws how this house, the first, reaches house i.
+// drawLink draws the link over which this box's house, houses[0], reaches houses[i].
 func drawLink(b *strings.Builder, houses []positionedHouse, i int) {
 	from, to := houses[0], houses[i]
 	class := "link"
@@ -129,7 +132,8 @@ func drawLink(b *strings.Builder, houses []positionedHouse, i int) {
 	fmt.Fprintf(b, `<path class="%s" d="M%.1f %.1fL%.1f %.1f"/>`, class, x1, y1, x2, y2)
 }
 
-// linkEndpoint is where a link to another house begins: behind this one, or below its label where it would run through that.
+// linkEndpoint returns the point at which a link from h to another house starts. The point is
+// behind the center of h, or below the label of h if the link would otherwise cross the label.
 func (h positionedHouse) linkEndpoint(other positionedHouse) (x, y float64) {
 	drop := h.size*33/64 + labelHeight
 	if other.y-h.y <= drop {
@@ -142,7 +146,8 @@ func (h positionedHouse) linkEndpoint(other positionedHouse) (x, y float64) {
 	return h.x + offsetX, h.y + drop
 }
 
-// drawHouse draws one house: lit while it is in reach, its eggs before the door.
+// drawHouse draws one house with its eggs in front of the door. The house is lit while it is
+// online.
 func drawHouse(b *strings.Builder, h positionedHouse) {
 	class := "house"
 	if h.Connection.Kind == status.ConnOffline {
@@ -164,11 +169,12 @@ func drawHouse(b *strings.Builder, h positionedHouse) {
 	drawLabel(b, h, s)
 }
 
-// drawCopyIndicators draws up to five eggs; more spaces share them.
+// drawCopyIndicators draws one egg per copy, up to five. With more than five spaces, the eggs show
+// the proportion of complete copies.
 func drawCopyIndicators(b *strings.Builder, h positionedHouse) {
 	n := min(h.possibleCopies, 5)
 	if h.Connection.Kind == status.ConnOffline {
-		return // what it has now, nobody knows
+		return // the current copies of an offline house are unknown
 	}
 	for i := range n {
 		class := "egg"
@@ -190,7 +196,8 @@ func drawLabel(b *strings.Builder, h positionedHouse, s float64) {
 	drawText(b, class, truncateToWidth(h.Connection.Description, 24), h.x, y+15, statusCharWidth)
 }
 
-// drawText writes a line around x, or from the edge that it might go over.
+// drawText draws a line of text centered on x. Text that might overflow an edge of the diagram is
+// aligned to that edge instead.
 func drawText(b *strings.Builder, class, text string, x, y, charWidth float64) {
 	switch half := charWidth * float64(displayWidth(text)) / 2; {
 	case x < half:
@@ -201,7 +208,8 @@ func drawText(b *strings.Builder, class, text string, x, y, charWidth float64) {
 	fmt.Fprintf(b, `<text class="%s" x="%.1f" y="%.1f">%s</text>`, class, x, y, template.HTMLEscapeString(text))
 }
 
-// displayWidth is how wide a text is, in letters: 東 is as wide as two.
+// displayWidth returns the width of s in columns. A wide East Asian character such as 東 counts as
+// two.
 func displayWidth(s string) (n int) {
 	for _, r := range s {
 		n++
@@ -212,7 +220,7 @@ func displayWidth(s string) (n int) {
 	return n
 }
 
-// truncateToWidth cuts a text to n columns.
+// truncateToWidth shortens s to at most n columns, ending it with an ellipsis if it was too long.
 func truncateToWidth(s string, n int) string {
 	if displayWidth(s) <= n {
 		return s

@@ -1,6 +1,6 @@
-// Package passkey is the door by which people log in, at the circle's public name, with
-// a key that their phone or computer keeps. It alone needs JavaScript: browsers hand
-// out passkeys no other way.
+// Package passkey serves the page on which users log in with a passkey (WebAuthn) that their phone
+// or computer stores. The page is available only at the circle's public domain name. It is the only
+// page that requires JavaScript, because browsers offer no other way to use passkeys.
 package passkey
 
 import (
@@ -34,28 +34,31 @@ var pageScript []byte
 //go:embed page.css
 var pageStylesheet []byte
 
-// PasskeyStore adds and removes passkeys; *circle.Circle does.
+// PasskeyStore adds and removes the passkeys of accounts. [circle.Circle] implements it.
 type PasskeyStore interface {
 	AddPasskey(ctx context.Context, add circlestate.AddPasskey) error
 	RemovePasskey(ctx context.Context, id ident.AccountID, passkeyRow []byte) error
 	Account(login string) (circlestate.Account, error)
 }
 
-// SessionVerifier know who somebody is; *account.Authenticator does.
+// SessionVerifier verifies session tokens and binds them to a host name. [account.Authenticator]
+// implements it.
 type SessionVerifier interface {
 	VerifySession(token string) (account.Session, error)
-	// BindSessionToHost gives a session for a browser, good at one host name alone.
+	// BindSessionToHost returns a browser session that is valid for only one host name.
 	BindSessionToHost(token, host string) (string, account.Session, error)
 }
 
-// Config is what the door stands on; all fields but Tongues are needed.
+// Config holds the dependencies of the handler. All fields except Languages are required.
 type Config struct {
 	Circle   PasskeyStore
 	Sessions SessionVerifier
 	Passkeys *account.PasskeyAuthenticator
-	// RelyingParty is for whom passkeys are, false while the circle has no public name.
+	// RelyingParty returns the WebAuthn relying party. It returns false while the circle has no
+	// public domain name.
 	RelyingParty func() (account.RelyingParty, bool)
-	// Languages are the languages that people chose; nil leaves it to their browsers.
+	// Languages holds the languages that users have chosen. If it is nil, the browser's preference
+	// applies.
 	Languages *langpref.Store
 	Logger    *slog.Logger
 }
@@ -66,12 +69,13 @@ const (
 	contentSecurityPolicy = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'"
 )
 
+// passkeyHandler serves the passkey page and its WebAuthn endpoints.
 type passkeyHandler struct {
 	Config
 	tmpl *template.Template
 }
 
-// New returns the door, to be mounted at /passkey and /passkey/.
+// New returns the passkey handler, which must be mounted at both /passkey and /passkey/.
 func New(cfg Config) (http.Handler, error) {
 	tmpl, err := template.New("page").Parse(pageTemplateText)
 	if err != nil {
@@ -97,7 +101,8 @@ func staticHandler(contentType string, b []byte) http.HandlerFunc {
 	}
 }
 
-// requirePublicOrigin lets in only who came to the public name, encrypted, and forms only from there.
+// requirePublicOrigin sets the security headers and passes on only requests that arrive over TLS at
+// the public domain name. A POST request must also come from that origin.
 func (d *passkeyHandler) requirePublicOrigin(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
@@ -123,7 +128,8 @@ func (d *passkeyHandler) requirePublicOrigin(next http.Handler) http.Handler {
 	})
 }
 
-// currentSession is logged in, false for nobody.
+// currentSession returns the session of the logged-in user. It returns false if no user is logged
+// in at this host name.
 func (d *passkeyHandler) currentSession(r *http.Request) (account.Session, bool) {
 	token, ok := cookie.SessionToken(r)
 	if !ok {
@@ -133,12 +139,14 @@ func (d *passkeyHandler) currentSession(r *http.Request) (account.Session, bool)
 	return s, err == nil && s.Host == page.NormalizeHost(r.Host)
 }
 
-// translator are in the language of whoever is logged in, else of the browser.
+// translator returns the translator for the language of the logged-in user, or else for the
+// browser's language.
 func (d *passkeyHandler) translator(r *http.Request) *i18n.Translator {
 	user, _ := d.currentSession(r)
 	return d.Languages.ForRequest(r, user.Account)
 }
 
+// passkeyPageData is the template data of the passkey page.
 type passkeyPageData struct {
 	*i18n.Translator
 	CircleName, LoginName string
@@ -172,7 +180,8 @@ func (d *passkeyHandler) handlePage(w http.ResponseWriter, r *http.Request) {
 	w.Write(b.Bytes())
 }
 
-// safeRedirectPath lets nobody lead people away.
+// safeRedirectPath prevents open redirects. It returns to if that is a local path, and "/"
+// otherwise.
 func safeRedirectPath(to string) string {
 	u, err := url.Parse(to)
 	if err != nil || u.Host != "" || u.Scheme != "" || !strings.HasPrefix(to, "/") || strings.HasPrefix(to, "//") || strings.Contains(to, "\\") {
@@ -181,7 +190,7 @@ func safeRedirectPath(to string) string {
 	return to
 }
 
-// writeError says in one sentence what went wrong.
+// writeError responds with one translated sentence that explains err.
 func (d *passkeyHandler) writeError(w http.ResponseWriter, r *http.Request, err error) {
 	code, key := http.StatusInternalServerError, "passkey.failed"
 	switch {
@@ -190,7 +199,7 @@ func (d *passkeyHandler) writeError(w http.ResponseWriter, r *http.Request, err 
 	case errors.Is(err, account.ErrInvalidSession):
 		code, key = http.StatusForbidden, "passkey.logged-out"
 	default:
-		if _, text, ok := page.FormErrorMessage(d.translator(r), err); ok { // such as a passkey that is not there
+		if _, text, ok := page.FormErrorMessage(d.translator(r), err); ok { // for example, a passkey that does not exist
 			http.Error(w, text, http.StatusConflict)
 			return
 		}
@@ -199,7 +208,8 @@ func (d *passkeyHandler) writeError(w http.ResponseWriter, r *http.Request, err 
 	http.Error(w, d.translator(r).Translate(key), code)
 }
 
-// writeCeremonyOptions sends the options of a browser's question, and has it keep what belongs to them.
+// writeCeremonyOptions sends the options of a WebAuthn ceremony to the browser, and stores the
+// ceremony's state in a cookie. If err is not nil, it sends the error instead.
 func (d *passkeyHandler) writeCeremonyOptions(w http.ResponseWriter, r *http.Request, options []byte, state string, err error) {
 	if err != nil {
 		d.writeError(w, r, err)
@@ -210,7 +220,8 @@ func (d *passkeyHandler) writeCeremonyOptions(w http.ResponseWriter, r *http.Req
 	w.Write(options)
 }
 
-// readCeremonyResponse reads what the browser kept, and its answer.
+// readCeremonyResponse returns the ceremony state from the cookie, and the authenticator's response
+// from the request body.
 func readCeremonyResponse(r *http.Request) (state string, body []byte, err error) {
 	c, err := r.Cookie(ceremonyCookie)
 	if err != nil {
@@ -281,6 +292,8 @@ func (d *passkeyHandler) handleFinishRegistration(w http.ResponseWriter, r *http
 	w.WriteHeader(http.StatusNoContent)
 }
 
+// sanitizePasskeyName trims a passkey's name and limits it to 64 bytes. It returns a default for an
+// empty name.
 func sanitizePasskeyName(s string) string {
 	if s = strings.TrimSpace(s); s == "" {
 		return "Passkey"

@@ -13,6 +13,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
+// noSessionBackend is a PasskeyStore and a SessionVerifier that rejects every session.
 type noSessionBackend struct{}
 
 func (noSessionBackend) AddPasskey(context.Context, circlestate.AddPasskey) error     { return nil }
@@ -28,7 +29,8 @@ func (noSessionBackend) BindSessionToHost(string, string) (string, account.Sessi
 	return "", account.Session{}, account.ErrInvalidSession
 }
 
-// Only at the public name, encrypted, and from its own pages.
+// TestHandler_RequiresPublicOriginAndTLS checks that the handler accepts only requests that use the
+// public domain name and TLS, and only POST requests from its own pages.
 func TestHandler_RequiresPublicOriginAndTLS(t *testing.T) {
 	h, err := New(Config{Circle: noSessionBackend{}, Sessions: noSessionBackend{}, Logger: slog.New(slog.DiscardHandler), RelyingParty: func() (account.RelyingParty, bool) {
 		return account.RelyingParty{Domain: "hens.test", DisplayName: "Hens", Origins: []string{"https://hens.test", "https://oak.hens.test"}}, true

@@ -1,5 +1,6 @@
-// Package recent knows what is new in a space. To find that out may take a reading
-// of all names, or a house far away: so it is done beside the request, and kept for the next.
+// Package recent caches what is new in a space, which is a tree of files. Finding that out may
+// require a scan of all names or a request to a distant house. The value is therefore loaded in the
+// background, and kept for the next request.
 package recent
 
 import (
@@ -14,21 +15,22 @@ import (
 )
 
 const (
-	retryDelay        = 5 * time.Second        // a reading that did not succeed
-	loadTimeout       = 2 * time.Minute        // a reading
-	slowLoadThreshold = 100 * time.Millisecond // after such a reading nobody rests
+	retryDelay        = 5 * time.Second        // delay after a failed load
+	loadTimeout       = 2 * time.Minute        // limit for one load
+	slowLoadThreshold = 100 * time.Millisecond // loads up to this duration are not followed by a cooldown
 )
 
-// LoadFunc reads a T, as long as its context lasts: longer than the request that gave it.
+// LoadFunc computes a T from a space. Its context outlives the request that triggered the load.
 type LoadFunc[T any] func(context.Context, *space.FS) (T, error)
 
-// Cache keeps one T for each person, space and language. It is safe for concurrent use.
+// Cache stores one T for each user, space and language, and refreshes it in the background. It is
+// safe for concurrent use.
 type Cache[T any] struct {
 	now            func() time.Time
-	maxAge         time.Duration // without word of a change: a box that has no copy of the space gets none
-	cooldownFactor time.Duration // so many times as long as a reading took: an import changes the space all night
+	maxAge         time.Duration // a box without a replica of the space gets no change signal
+	cooldownFactor time.Duration // multiple of the load time; an import may change a space all night
 
-	mu      sync.Mutex // guards kept and what it points to
+	mu      sync.Mutex // guards entries and the values that it points to
 	entries map[cacheKey]*cacheEntry[T]
 }
 
@@ -38,8 +40,10 @@ type cacheKey struct {
 	translator *i18n.Translator
 }
 
-// NewCache returns a Reader that believes a reading for maxAge, unless the space tells of a change,
-// and rests so many times as long as a slow one took. now has a monotonic reading.
+// NewCache returns a Cache whose entries stay fresh for maxAge, or until the space signals a
+// change. After a slow load, the cache waits cooldownFactor times as long as the load took, but at
+// most a minute, before it loads again. The times that now returns must have a monotonic clock
+// reading.
 func NewCache[T any](now func() time.Time, maxAge time.Duration, cooldownFactor int) *Cache[T] {
 	return &Cache[T]{now: now, maxAge: maxAge, cooldownFactor: time.Duration(cooldownFactor), entries: map[cacheKey]*cacheEntry[T]{}}
 }
@@ -51,12 +55,13 @@ type cacheEntry[T any] struct {
 	changed      <-chan struct{}
 	loadedAt     time.Time
 	loadDuration time.Duration
-	loadDone     chan struct{} // closed at the end of the reading that is under way; nil: none is
+	loadDone     chan struct{} // closed when the current load ends; nil if none is running
 }
 
-// ListForUser returns what is known of the space of whoever has this view; nobody may change it. It waits
-// for a new reading only as long as ctx lasts, and then returns the one before. Without one, the
-// error is that of the last reading, or else that of ctx.
+// ListForUser returns the value for the space and user of fs. The caller must not modify the value.
+// If the entry is being refreshed, Get waits until the load finishes or ctx is done, and in the
+// latter case returns the previous value. If there is no value, it returns the error of the last
+// load, or else the error of ctx.
 func (r *Cache[T]) ListForUser(ctx context.Context, fs *space.FS, load LoadFunc[T]) (T, error) {
 	k, running := r.refreshIfDue(ctx, fs, load)
 	if running != nil {
@@ -76,14 +81,16 @@ func (r *Cache[T]) ListForUser(ctx context.Context, fs *space.FS, load LoadFunc[
 	return k.value, ctx.Err()
 }
 
-// InvalidateUser is for whoever has just changed something, and wants to see it.
+// InvalidateUser drops all entries of a user. Call it after the user has made a change that they
+// expect to see.
 func (r *Cache[T]) InvalidateUser(user ident.AccountID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	maps.DeleteFunc(r.entries, func(a cacheKey, _ *cacheEntry[T]) bool { return a.user == user })
 }
 
-// refreshIfDue begins a reading if one is due.
+// refreshIfDue starts a load if one is due. It returns the entry and, if a load is running, a
+// channel that is closed when the load ends.
 func (r *Cache[T]) refreshIfDue(ctx context.Context, fs *space.FS, load LoadFunc[T]) (*cacheEntry[T], <-chan struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -95,7 +102,7 @@ func (r *Cache[T]) refreshIfDue(ctx context.Context, fs *space.FS, load LoadFunc
 	}
 	if !ok || k.loadDone == nil && r.isRefreshDue(k) {
 		k.loadDone = make(chan struct{})
-		go r.loadEntry(context.WithoutCancel(ctx), fs, load, k) // it ends after loadTimeout
+		go r.loadEntry(context.WithoutCancel(ctx), fs, load, k) // ends after loadTimeout at the latest
 	}
 	return k, k.loadDone
 }
@@ -119,7 +126,7 @@ func (r *Cache[T]) isRefreshDue(k *cacheEntry[T]) bool {
 func (r *Cache[T]) loadEntry(ctx context.Context, fs *space.FS, load LoadFunc[T], k *cacheEntry[T]) {
 	ctx, cancel := context.WithTimeout(ctx, loadTimeout)
 	defer cancel()
-	start, changed := r.now(), fs.Changed() // before it is read
+	start, changed := r.now(), fs.Changed() // subscribe before loading, so that no change is missed
 	value, err := load(ctx, fs)
 	r.mu.Lock()
 	defer r.mu.Unlock()

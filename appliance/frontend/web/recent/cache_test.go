@@ -19,7 +19,7 @@ func newSpace(t *testing.T) *space.FS {
 	return space.New(space.Config{Store: spacetest.New(t), Account: "ada"})
 }
 
-// writeFiles writes files, each a second newer than the one before.
+// writeFiles writes a file at each path. Each file is one second newer than the previous one.
 func writeFiles(t *testing.T, fs *space.FS, paths ...string) {
 	t.Helper()
 	c, err := fs.Stage(t.Context(), strings.NewReader("x"))

@@ -14,23 +14,27 @@ import (
 
 const (
 	maxRecentFiles = 5
-	filesPerScan   = 1000 // files that space.FS.Find gives for one reading of all names
+	filesPerScan   = 1000 // files that [space.FS.Find] yields per scan of all names
 )
 
-// Files is what was changed last in a space.
+// Files holds the most recently changed files of a space.
 type Files struct {
-	// Newest are five at most: no photos or films, no appointments or contacts, nothing hidden.
+	// Newest lists at most five files. It excludes photos, videos, calendar events, contacts and
+	// hidden files.
 	Newest []space.Info
-	// RootFolder is the top folder, with its properties.
+	// RootFolder is the root folder, with its properties.
 	RootFolder space.Info
 }
 
-// NewFilesCache returns a Reader of them; now has a monotonic reading.
+// NewFilesCache returns a Cache of the recent files of spaces. The times that now returns must have
+// a monotonic clock reading.
 func NewFilesCache(now func() time.Time) *Cache[Files] {
 	return NewCache[Files](now, time.Minute, 20)
 }
 
-// LoadFiles reads all names twice at most: behind a thousand photos it asks only for known endings.
+// LoadFiles finds the recent files of a space. It scans all names at most twice. If the first
+// thousand files do not contain enough documents, for example because they are photos, the second
+// scan asks only for known document extensions.
 func LoadFiles(ctx context.Context, fs *space.FS) (f Files, err error) {
 	if f.RootFolder, err = fs.Stat(ctx, "/"); err != nil {
 		return f, err
@@ -62,6 +66,7 @@ func isDocument(media string) bool {
 	return !strings.HasPrefix(media, "image/") && !strings.HasPrefix(media, "video/") && media != "text/calendar" && media != "text/vcard"
 }
 
+// isListable reports whether a file belongs in the list of recent files.
 func isListable(i space.Info) bool {
 	names := strings.Split(i.Path[1:], "/")
 	if len(names) > 1 && (names[0] == string(organizer.KindCalendar) || names[0] == string(organizer.KindAddressBook)) {

@@ -8,20 +8,21 @@ import (
 	"math"
 )
 
-// DiscardFile takes back the file that is being written. What was sent of it cannot be called back,
-// but the list at the end, by which zips are unpacked, will not have it; and who reads from
-// the front finds its checksum wrong.
+// DiscardFile withdraws the file that is being written. The bytes that were already sent cannot be
+// recalled. However, the central directory, which most extractors use, will omit the file, and an
+// extractor that reads sequentially will find that the file's checksum is wrong.
 func (z *Writer) DiscardFile() error {
 	z.discarded[z.entryCount-1] = true
-	_, err := z.deflaters[z.compress].Write([]byte{0}) // past the checksum
+	_, err := z.deflaters[z.compress].Write([]byte{0}) // this byte bypasses the checksum
 	return err
 }
 
-// countingWriter counts what is sent, or holds it back.
+// countingWriter counts the bytes that it writes to w. If it has a buffer, it collects the bytes
+// there instead.
 type countingWriter struct {
 	w            io.Writer
 	bytesWritten uint64
-	buffer       *bytes.Buffer // nil: nothing is
+	buffer       *bytes.Buffer // nil while bytes are passed through
 }
 
 func (l *countingWriter) Write(b []byte) (int, error) {
@@ -32,9 +33,10 @@ func (l *countingWriter) Write(b []byte) (int, error) {
 	return l.w.Write(b)
 }
 
-// closeOmittingDiscarded writes the list at the end without what was dropped, which archive/zip cannot.
+// closeOmittingDiscarded finishes the archive with a central directory that omits the discarded
+// files, which archive/zip cannot do.
 func (z *Writer) closeOmittingDiscarded() error {
-	if _, err := z.zip.Create("_/"); err != nil { // ends the last file: only the list follows
+	if _, err := z.zip.Create("_/"); err != nil { // ends the last file, so only the central directory follows
 		return err
 	}
 	err := z.zip.Flush()
@@ -44,7 +46,7 @@ func (z *Writer) closeOmittingDiscarded() error {
 	}
 	le, rest := binary.LittleEndian, z.output.buffer.Bytes()
 	directory := rest[:0]
-	for i := range z.entryCount { // APPNOTE 4.3.12: 46 bytes, a name, extra fields and a comment
+	for i := range z.entryCount { // APPNOTE 4.3.12: 46 bytes, then a name, extra fields and a comment
 		size := 46 + int(le.Uint16(rest[28:])) + int(le.Uint16(rest[30:])) + int(le.Uint16(rest[32:]))
 		if !z.discarded[i] {
 			directory = append(directory, rest[:size]...)
@@ -55,12 +57,14 @@ func (z *Writer) closeOmittingDiscarded() error {
 	return err
 }
 
-// appendDirectoryEnd adds what follows a list of n entries that begins at an offset (APPNOTE 4.3.14 to 16).
+// appendDirectoryEnd appends the end-of-central-directory records to b, a central directory of n
+// entries that starts at offset (APPNOTE 4.3.14 to 4.3.16). It adds the ZIP64 records if they are
+// needed.
 func appendDirectoryEnd(b []byte, n, offset uint64) []byte {
 	le, size := binary.LittleEndian, uint64(len(b))
 	if n >= math.MaxUint16 || max(size, offset) >= math.MaxUint32 {
 		b = le.AppendUint64(append(b, "PK\x06\x06"...), 44)
-		b = append(b, 45, 0, 45, 0) // versions
+		b = append(b, 45, 0, 45, 0) // version made by, version needed to extract
 		for _, v := range []uint64{0, n, n, size, offset} {
 			b = le.AppendUint64(b, v)
 		}
@@ -70,5 +74,5 @@ func appendDirectoryEnd(b []byte, n, offset uint64) []byte {
 	b = append(b, "PK\x05\x06\x00\x00\x00\x00"...)
 	b = le.AppendUint16(le.AppendUint16(b, uint16(n)), uint16(n))
 	b = le.AppendUint32(le.AppendUint32(b, uint32(size)), uint32(offset))
-	return append(b, 0, 0) // no comment
+	return append(b, 0, 0) // the archive comment is empty
 }

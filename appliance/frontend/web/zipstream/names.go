@@ -14,26 +14,28 @@ import (
 )
 
 const (
-	maxNameBytes      = 255 // bytes
-	maxExtensionBytes = 16  // what is longer behind a dot is none
+	maxNameBytes      = 255 // in bytes
+	maxExtensionBytes = 16  // a longer suffix is not treated as an extension
 )
 
-// NameAllocator gives out the names in one folder, so that no two are the same at any computer.
-// The zero value is an empty folder.
+// NameAllocator assigns the file names in one folder so that no two of them collide on any
+// operating system. The zero value is an empty folder.
 type NameAllocator struct {
-	taken       map[string]bool // by key
-	reserved    map[string]bool // for their owners, who have not asked yet
-	suffixCount map[string]int  // the last one that was put behind a key
+	taken       map[string]bool // indexed by collisionKey
+	reserved    map[string]bool // reserved names that have not been allocated yet
+	suffixCount map[string]int  // how many numbered names were tried for each key
 }
 
-// Reserve holds a name that needs no mending for its owner, so that no mended one takes it.
+// Reserve reserves name if it needs no sanitizing, so that the sanitized form of another name
+// cannot take it.
 func (n *NameAllocator) Reserve(name string) {
 	if SanitizeName(name) == name && n.tryClaim(name) {
 		n.reserved[name] = true
 	}
 }
 
-// Allocate returns the name under which something can stand in the folder at every computer.
+// Allocate returns a variant of name that is unique in the folder and valid on every operating
+// system.
 func (n *NameAllocator) Allocate(name string) string {
 	if n.reserved[name] {
 		delete(n.reserved, name)
@@ -58,18 +60,20 @@ func (n *NameAllocator) tryClaim(name string) bool {
 	return free
 }
 
-// collisionKey is the same for names that Windows or a Mac takes for one.
+// collisionKey returns the same string for names that Windows or macOS treats as equal.
 func collisionKey(name string) string {
 	return norm.NFD.String(cases.Fold().String(strings.ToUpper(norm.NFD.String(name))))
 }
 
-// deviceNamePattern matches the names that Windows keeps for its devices, whatever their ending.
+// deviceNamePattern matches the names that Windows reserves for devices, with any extension.
 var deviceNamePattern = regexp.MustCompile(`(?i)^ *(con|prn|aux|nul|conin\$|conout\$|clock\$|(com|lpt)[0-9¹²³]) *(\.|$)`)
 
-// SanitizeName returns a name as Windows can write it, too: it has no signs that mean something
-// there, does not end in a dot or space, is none of its old devices, and not too long.
-// Nor has it two dots beside what was a slash, or looks like one: careful unpackers leave
-// such a file out, and old ones make a slash of it.
+// SanitizeName returns a form of name that is also valid on Windows. The result contains no
+// reserved characters, does not end in a dot or a space, is not a reserved device name, and is not
+// too long.
+//
+// The result also never has two dots before a former slash or before a character that resembles a
+// slash. Careful extractors skip such a file, and old ones convert the character to a slash.
 func SanitizeName(name string) string {
 	name = parentDirPattern.ReplaceAllStringFunc(collation.DisplayName(name), func(s string) string { return strings.ReplaceAll(s, ".", "_") })
 	name = strings.Map(func(r rune) rune {
@@ -85,9 +89,11 @@ func SanitizeName(name string) string {
 	return name
 }
 
+// parentDirPattern matches two or more dots followed by a slash, a backslash, or a character that
+// may be converted to one.
 var parentDirPattern = regexp.MustCompile(`\.\.+[\\/＼／∕⁄∖¥₩]`)
 
-// ASCIIName returns a short name of ASCII, for a disk that refuses the right one.
+// ASCIIName returns a short ASCII form of name, for a file system that rejects the real name.
 func ASCIIName(name string) string {
 	return truncateName(strings.Map(func(r rune) rune {
 		if r > unicode.MaxASCII {
@@ -97,7 +103,8 @@ func ASCIIName(name string) string {
 	}, SanitizeName(name)), "", 64)
 }
 
-// truncateName puts a mark before the ending of a name, and cuts it there to so many bytes.
+// truncateName inserts suffix before the extension of name and shortens the stem so that the result
+// has at most maxBytes bytes.
 func truncateName(name, suffix string, maxBytes int) string {
 	ext := path.Ext(name)
 	if len(ext) > maxExtensionBytes || ext == name {

@@ -6,16 +6,19 @@ import (
 )
 
 const (
-	maxRetries    = 3 // after one, two and four seconds
+	maxRetries = 3 // after one, two and four seconds
+	// retryCooldown is how long retries stay disabled after they were exhausted.
 	retryCooldown = time.Minute
 )
 
-// Retrier is that of one who saves many files: a line that is gone for seconds costs none
-// of them, and a thousand that are missing cost the seconds of one. The zero value is ready.
+// Retrier retries reads for a caller that saves many files. A connection outage of a few seconds
+// loses no file, and a thousand unavailable files cause no more delay than one. The zero value is
+// ready to use.
 type Retrier struct{ gaveUpAt time.Time }
 
-// Do calls fn, and again after a pause while it says that this may help; but only once
-// when pauses were in vain within the last minute.
+// Do calls fn, and calls it again after a pause for as long as fn returns true, up to maxRetries
+// times. If the retries of an earlier call were exhausted within the last minute, it calls fn only
+// once.
 func (p *Retrier) Do(ctx context.Context, fn func() (retry bool)) {
 	for attempt := 0; fn() && time.Since(p.gaveUpAt) > retryCooldown; attempt++ {
 		if attempt == maxRetries {

@@ -1,7 +1,10 @@
-// Package zipstream writes zip files that every unpacker takes, those of phones and of
-// Windows too, while they are sent: readable from the front, with names that each system
-// can write, in UTF-8, and times of this house. Its names and its patience also serve who
-// writes the files into a folder.
+// Package zipstream writes zip archives as a stream, in a form that every extractor accepts,
+// including those of phones and of Windows. An archive can be read sequentially from the start. Its
+// file names are in UTF-8 and are valid on every operating system, and its timestamps are in the
+// local time of the house.
+//
+// [NameAllocator] and [Retrier] are also useful to callers that write the files to a folder
+// instead.
 package zipstream
 
 import (
@@ -12,23 +15,24 @@ import (
 	"time"
 )
 
-// outputBufferSize is how many bytes go out at once. Package zip takes a buffer that it is given for its own, and flushes it;
-// with its own of 4 KiB each block of deflate costs several system calls.
+// outputBufferSize is the number of bytes that are written to the output at once. Package zip
+// adopts a bufio.Writer that it is given and flushes it. With its default buffer of 4 KiB, each
+// deflate block costs several system calls.
 const outputBufferSize = 256 << 10
 
-// Writer writes one zip. It is for one caller at a time.
+// Writer writes one zip archive. It is not safe for concurrent use.
 type Writer struct {
 	zip       *zip.Writer
-	compress  bool // the next file is worth its compression
+	compress  bool // whether the current file is worth compressing
 	deflaters map[bool]*flate.Writer
 	root      *Folder
 
 	output     *countingWriter
 	entryCount int
-	discarded  map[int]bool // by the number of the entry
+	discarded  map[int]bool // indexed by entry number
 }
 
-// New returns a Writer to w.
+// New returns a Writer that writes an archive to w.
 func New(w io.Writer) *Writer {
 	z := &Writer{output: &countingWriter{w: w}, deflaters: map[bool]*flate.Writer{}, discarded: map[int]bool{}}
 	z.zip, z.root = zip.NewWriter(bufio.NewWriterSize(z.output, outputBufferSize)), &Folder{z: z}
@@ -36,7 +40,7 @@ func New(w io.Writer) *Writer {
 	return z
 }
 
-// Close writes the end; without it no unpacker opens the zip.
+// Close writes the central directory. No extractor can open the archive without it.
 func (z *Writer) Close() error {
 	if len(z.discarded) > 0 {
 		return z.closeOmittingDiscarded()
@@ -49,9 +53,11 @@ func (z *Writer) createEntry(h *zip.FileHeader) (io.Writer, error) {
 	return z.zip.CreateHeader(h)
 }
 
-// selectCompressor packs as wished. Photos and films are compressed already, and go as they are,
-// but in the form of deflate: whoever reads a zip from its front, as apps on Android do,
-// does not know where a stored file ends whose length was not known before it (APPNOTE 4.4.4).
+// selectCompressor returns the deflate writer for the current file.
+//
+// Photos and videos are already compressed, so they are written uncompressed, but still in the
+// deflate format. A sequential reader, such as an Android app, cannot find the end of a stored file
+// whose length was not known in advance (APPNOTE 4.4.4).
 func (z *Writer) selectCompressor(w io.Writer) (io.WriteCloser, error) {
 	if f := z.deflaters[z.compress]; f != nil {
 		f.Reset(w)
@@ -66,42 +72,44 @@ func (z *Writer) selectCompressor(w io.Writer) (io.WriteCloser, error) {
 	return f, err
 }
 
-// Folder is a folder in the zip.
+// Folder is a folder in the archive.
 type Folder struct {
 	z    *Writer
-	path string // "" or one that ends in "/"
+	path string // empty, or ends in "/"
 	NameAllocator
 }
 
-// Root is what is in no folder.
+// Root returns the top level of the archive.
 func (z *Writer) Root() *Folder { return z.root }
 
-// maxFolderPathBytes bounds the path of a folder, in bytes. A Mac takes 1,024, with the name of a file
-// and the place where the zip is unpacked.
+// maxFolderPathBytes is the maximum length of a folder path, in bytes. macOS allows 1,024 bytes,
+// which must also cover the file name and the directory into which the archive is extracted.
 const maxFolderPathBytes = 700
 
-// CanAddFolder reports whether what is in a folder of that name could be unpacked, if it stood here.
+// CanAddFolder reports whether a subfolder with the given name would have a path that is short
+// enough for its contents to be extracted.
 func (f *Folder) CanAddFolder(name string) bool { return len(f.path)+len(name) <= maxFolderPathBytes }
 
-// Path is where the folder stands in the zip.
+// Path returns the path of the folder in the archive.
 func (f *Folder) Path() string { return f.path }
 
-// CreateFolder adds a folder, which may stay empty.
+// CreateFolder adds a subfolder, which may remain empty.
 func (f *Folder) CreateFolder(name string, modTime time.Time) (*Folder, error) {
 	folderPath := f.path + f.Allocate(name) + "/"
 	_, err := f.z.createEntry(newFileHeader(folderPath, modTime))
 	return &Folder{z: f.z, path: folderPath}, err
 }
 
-// CreateFile adds a file, whose bytes are written to what it returns until the next call. small
-// says that they are text, and worth to be compressed.
+// CreateFile adds a file and returns the writer for its content. The writer is valid until the next
+// entry is added. compress says that the content is text and is worth compressing.
 func (f *Folder) CreateFile(name string, modTime time.Time, compress bool) (io.Writer, error) {
 	h := newFileHeader(f.path+f.Allocate(name), modTime)
 	h.Method, f.z.compress = zip.Deflate, compress
 	return f.z.createEntry(h)
 }
 
-// newFileHeader has a time that the format knows: from 1980 to 2107.
+// newFileHeader returns the header of an entry. It clamps modTime to the range that the zip format
+// supports, 1980 to 2107.
 func newFileHeader(name string, modTime time.Time) *zip.FileHeader {
 	if first := time.Date(1980, 1, 1, 0, 0, 0, 0, modTime.Location()); modTime.Before(first) {
 		modTime = first

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// buildZip makes a zip and opens it again.
+// buildZip builds an archive with fill and returns its bytes and a reader for it.
 func buildZip(t *testing.T, fill func(*Folder)) ([]byte, *zip.Reader) {
 	t.Helper()
 	var b bytes.Buffer
@@ -38,7 +38,8 @@ func addTestFile(t *testing.T, f *Folder, name, text string, compress bool) {
 	}
 }
 
-// TestWriter_ArchiveIsReadableSequentially: an entry is deflated, or says its length before its bytes.
+// TestWriter_ArchiveIsReadableSequentially checks that every entry is either deflated or declares
+// its length before its data, so that the archive can be read sequentially.
 func TestWriter_ArchiveIsReadableSequentially(t *testing.T) {
 	b, r := buildZip(t, func(f *Folder) {
 		addTestFile(t, f, "a.txt", strings.Repeat("hens ", 1000), true)
@@ -76,7 +77,8 @@ func TestWriter_ArchiveIsReadableSequentially(t *testing.T) {
 	}
 }
 
-// TestWriter_SanitizesAndDeduplicatesNames: what one computer allows, another cannot write; nothing takes another's place.
+// TestWriter_SanitizesAndDeduplicatesNames checks that names which are valid only on some systems
+// are sanitized, and that no file takes the name of another.
 func TestWriter_SanitizesAndDeduplicatesNames(t *testing.T) {
 	_, r := buildZip(t, func(f *Folder) {
 		for _, name := range []string{"Was?.txt", "Was*.txt", "was_.txt", "con.txt", "Ende.", "photo\u202egpj.exe", "Ärger.txt"} {
@@ -91,7 +93,8 @@ func TestWriter_SanitizesAndDeduplicatesNames(t *testing.T) {
 	}
 }
 
-// TestWriter_SupportsMoreThan65535Files: more than a zip of 1989 could count.
+// TestWriter_SupportsMoreThan65535Files checks an archive with more entries than the original zip
+// format of 1989 can count.
 func TestWriter_SupportsMoreThan65535Files(t *testing.T) {
 	const fileCount = 66_000
 	_, r := buildZip(t, func(f *Folder) {

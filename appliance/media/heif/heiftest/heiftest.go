@@ -1,4 +1,4 @@
-// Package heiftest makes HEICs and films for tests, laid out as phones do.
+// Package heiftest provides HEIC images and videos for tests, with the file layout that phones use.
 package heiftest
 
 import (
@@ -8,7 +8,8 @@ import (
 	"slices"
 )
 
-// TileSize is that of a tile, in pixels. It is red and green above, blue and white below.
+// TileSize is the width and height of a tile in pixels. The top quadrants of a tile are red and
+// green, and the bottom ones are blue and white.
 const TileSize = 128
 
 var (
@@ -17,22 +18,25 @@ var (
 	//go:embed small.265
 	thumbnailStream string
 
-	// Video is a tile's colours on 64 by 32 pixels in 10 bits, to be turned a quarter with the clock.
+	// Video is a 10-bit video of 64 by 32 pixels with the colours of a tile. Its metadata asks for
+	// a clockwise quarter turn.
 	//
 	//go:embed film.mov
 	Video string
 )
 
-// HEICImage is a HEIC: a grid of equal tiles, cut to its size.
+// HEICImage describes a HEIC image that is a grid of identical tiles, cropped to Width and Height.
 type HEICImage struct {
 	Width, Height int
-	// WithThumbnail adds a blue picture of 128 by 96 that claims to be a copy.
+	// WithThumbnail adds a blue picture of 128 by 96 pixels that is marked as the thumbnail.
 	WithThumbnail bool
-	// Properties are more of them, made by Atom, for the grid and the copy.
+	// Properties lists additional properties, built with [Atom], for both the grid and the
+	// thumbnail.
 	Properties [][]byte
 }
 
-// Atom joins strings, bytes and numbers of a fixed size to a box of ISO 14496-12.
+// Atom returns an ISO 14496-12 box of the given type. Its payload is the concatenation of parts,
+// which may be strings, byte slices and fixed-size numbers.
 func Atom(name string, parts ...any) []byte {
 	b := encodeBigEndian(parts...)
 	return encodeBigEndian(uint32(8+len(b)), name, b)
@@ -48,7 +52,7 @@ func encodeBigEndian(parts ...any) (b []byte) {
 	return b
 }
 
-// splitStream splits a stream into its hvcC and its sample.
+// splitStream splits an HEVC byte stream into its hvcC atom and its sample data.
 func splitStream(stream string) (config, sample []byte) {
 	config = encodeBigEndian("\x01\x01", make([]byte, 19), "\x03\x03")
 	for _, u := range bytes.Split([]byte(stream), []byte{0, 0, 1})[1:] {
@@ -61,14 +65,15 @@ func splitStream(stream string) (config, sample []byte) {
 	return Atom("hvcC", config), sample
 }
 
-const zeroVersionAndFlags = "\x00\x00\x00\x00" // version and flags
+const zeroVersionAndFlags = "\x00\x00\x00\x00" // the version and flags of a FullBox
 
-// itemTables are what a file says of each item.
+// itemTables accumulates the entries of the iinf, iloc and ipma atoms.
 type itemTables struct {
 	count                          uint16
 	infos, locations, associations []byte
 }
 
+// addItem adds an item and returns its ID.
 func (l *itemTables) addItem(kind string, inline uint16, at, length int, properties ...byte) uint16 {
 	l.count++
 	l.infos = append(l.infos, Atom("infe", "\x02\x00\x00\x00", l.count, uint16(0), kind, "\x00")...)
@@ -77,7 +82,7 @@ func (l *itemTables) addItem(kind string, inline uint16, at, length int, propert
 	return l.count
 }
 
-// Bytes returns the file.
+// Bytes returns the encoded HEIC file.
 func (s HEICImage) Bytes() []byte {
 	head := Atom("ftyp", "heic", zeroVersionAndFlags, "mif1heic")
 	tileConfig, tileSample := splitStream(tileStream)

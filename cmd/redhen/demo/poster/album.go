@@ -2,22 +2,22 @@ package poster
 
 import "time"
 
-// Photo is a picture of the Album.
+// Photo is one picture of the album that [SampleAlbum] returns.
 type Photo struct {
 	Picture
 	Favourite bool
 }
 
-// FileName is what a phone would call the photo.
+// FileName returns the file name that a phone camera would give the photo.
 func (p Photo) FileName() string { return p.TakenAt.Format("IMG_20060102_150405.jpg") }
 
-// SampleAlbum returns some thirty photos of six years. Whatever today is, none
-// is of a later day, and four are of this very day in earlier years.
+// SampleAlbum returns thirty photos that span six years. No photo is dated later than today, and
+// four are dated on today's calendar day in earlier years.
 func SampleAlbum(today time.Time) []Photo {
 	wide, tall, square, panorama := [2]int{1080, 720}, [2]int{640, 900}, [2]int{760, 760}, [2]int{1800, 560}
 	var album []Photo
 	for i, p := range []struct {
-		yearsAgo, daysAgo int // ago
+		yearsAgo, daysAgo int // how long before today the photo was taken
 		scene             Scene
 		light             Light
 		size              [2]int

@@ -9,13 +9,14 @@ import (
 	"golang.org/x/image/vector"
 )
 
-// canvas is a picture being painted. Its height is 1 and its width w; y grows downwards.
+// canvas is a picture that is being painted. Its coordinates are scaled so that the height is 1 and
+// the width is the aspect ratio. The y axis points down.
 type canvas struct {
 	palette
 	light         Light
 	img           *image.RGBA
 	aspectRatio   float64
-	pixelsPerUnit float64 // pixels to the height
+	pixelsPerUnit float64 // the image height in pixels
 	rng           *rand.Rand
 	rasterizer    vector.Rasterizer
 	maskBuf       []byte
@@ -23,7 +24,7 @@ type canvas struct {
 
 type point struct{ x, y float64 }
 
-// shape is an outline. Its last point is joined to its first.
+// shape is a closed polygon. Its last point is joined to its first.
 type shape []point
 
 func newCanvas(p Picture) *canvas {
@@ -35,22 +36,26 @@ func newCanvas(p Picture) *canvas {
 	}
 }
 
+// randBetween returns a random number between a and b.
 func (c *canvas) randBetween(a, b float64) float64 { return a + (b-a)*c.rng.Float64() }
 
-// countForWidth is the number of things for the whole width, if a square has n.
+// countForWidth returns how many objects cover the whole width of the canvas if a unit square holds
+// n of them.
 func (c *canvas) countForWidth(n float64) int { return int(n * c.aspectRatio) }
 
-// litColour is a thing's own colour in the light of the picture.
+// litColour returns the colour of an object whose own colour is rgb, tinted by the lighting of the
+// picture.
 func (c *canvas) litColour(rgb uint32) colour {
 	return hexColour(rgb).blend(c.midColour, [...]float64{LightDawn: .18, LightDay: 0, LightGoldenHour: .14, LightDusk: .36, LightMist: .08, LightNight: .55}[c.light])
 }
 
-// pixelBounds returns the pixels of the picture that lie between two corners.
+// pixelBounds returns the pixel rectangle that covers the area between the corners a and b, clipped
+// to the image.
 func (c *canvas) pixelBounds(a, b point) image.Rectangle {
 	return image.Rect(int(a.x*c.pixelsPerUnit)-1, int(a.y*c.pixelsPerUnit)-1, int(b.x*c.pixelsPerUnit)+2, int(b.y*c.pixelsPerUnit)+2).Intersect(c.img.Rect)
 }
 
-// fillShape paints a shape, with smooth edges.
+// fillShape paints a shape with anti-aliased edges.
 func (c *canvas) fillShape(s shape, style fillStyle) {
 	topLeft, bottomRight := s[0], s[0]
 	for _, p := range s {
@@ -78,7 +83,8 @@ func (c *canvas) fillShape(s shape, style fillStyle) {
 	}
 }
 
-// blendRow lays a colour over the pixels from x, y on, over each as much as the mask says.
+// blendRow blends a colour into the row of pixels that starts at (x, y). The mask scales the
+// opacity for each pixel.
 func (c *canvas) blendRow(x, y int, mask []byte, col colour, opacity float64) {
 	pix := c.img.Pix[c.img.PixOffset(x, y):]
 	r, g, b, k := int(col[0]), int(col[1]), int(col[2]), int(opacity*257)
@@ -97,7 +103,7 @@ func (c *canvas) blendRow(x, y int, mask []byte, col colour, opacity float64) {
 	}
 }
 
-// drawGlow lays a light around a point, which ends softly at the radius.
+// drawGlow paints a glow around (x, y) that fades out at the radius.
 func (c *canvas) drawGlow(x, y, radius float64, col colour, opacity float64) {
 	r := c.pixelBounds(point{x - radius, y - radius}, point{x + radius, y + radius})
 	mask, step := c.maskBuf[:r.Dx()], 1/(c.pixelsPerUnit*radius)
@@ -114,7 +120,7 @@ func (c *canvas) drawGlow(x, y, radius float64, col colour, opacity float64) {
 	}
 }
 
-// drawReflection turns all below a height into water that shows what is above it.
+// drawReflection turns everything below the height shore into water that reflects what is above it.
 func (c *canvas) drawReflection(shore float64) {
 	top, size := int(shore*c.pixelsPerUnit), c.img.Rect.Max
 	for y := top; y < size.Y; y++ {
@@ -126,7 +132,8 @@ func (c *canvas) drawReflection(shore float64) {
 	}
 }
 
-// addGrain gives the picture the tooth of printed paper, which also hides the steps of gradients.
+// addGrain adds noise that resembles the texture of printed paper. The noise also hides banding in
+// gradients.
 func (c *canvas) addGrain() {
 	noise := c.rng.Uint32() | 1
 	var clamp [256 + 8]byte

@@ -2,7 +2,8 @@ package poster
 
 import "math"
 
-// drawMeadows paints rolling fields from the height top down, with a farm on the second.
+// drawMeadows paints rolling fields from the height top downwards, one for each crop colour. A
+// farmhouse stands on the second field, at farmX.
 func (c *canvas) drawMeadows(top, farmX float64, crops ...uint32) {
 	c.fillShape(c.areaBelow(c.randomRidge(top-.03, .02, .9, .42), top+.2), gradientFill(c.farColour, c.horizonColour, top-.06, top+.15))
 	step := (1 - top) / float64(len(crops)+1)
@@ -24,7 +25,7 @@ func (c *canvas) drawMeadows(top, farmX float64, crops ...uint32) {
 	}
 }
 
-// drawCypresses paints a row of slim trees on a line, from x on.
+// drawCypresses paints a row of slim trees along the ground curve, starting at x.
 func (c *canvas) drawCypresses(ground heightCurve, x, height float64, leaf colour) {
 	tree := polygon(0, -1.15, .02, -1.1, .17, -.3, .08, .05, -.08, .05, -.17, -.3, -.02, -1.1).smoothed()
 	for range 5 {
@@ -33,7 +34,7 @@ func (c *canvas) drawCypresses(ground heightCurve, x, height float64, leaf colou
 	}
 }
 
-// drawFurrows paints rows that come from the line towards the eye.
+// drawFurrows paints furrows that run from the given curve towards the viewer.
 func (c *canvas) drawFurrows(from heightCurve, col colour, depth float64) {
 	vanishingX := c.randBetween(.2, .8) * c.aspectRatio
 	for x := 0.; x < c.aspectRatio; x += .012 + depth*.02 {
@@ -91,6 +92,7 @@ func (c *canvas) drawHenScene() {
 	c.drawChick(c.aspectRatio*.42+size*.8, .9, -size*.17)
 }
 
+// drawHen paints a hen whose feet are at (x, y).
 func (c *canvas) drawHen(x, y, size float64) {
 	paint := c.painterAt(x, y, size)
 	red, dark, comb, horn := c.litColour(0xc2482a), c.litColour(0x8a2c1c), c.litColour(0xe8352b), c.litColour(0xf2b03a)
@@ -118,6 +120,7 @@ func (c *canvas) drawHen(x, y, size float64) {
 	paint(circleShape(.306, -.837, .006), hexColour(0xffffff))
 }
 
+// drawChick paints a chick whose feet are at (x, y).
 func (c *canvas) drawChick(x, y, size float64) {
 	paint, down, horn := c.painterAt(x, y, size), c.litColour(0xffd955), c.litColour(0xe8892a)
 	paint(rectangle(-.1, -.2, .04, .2), horn)

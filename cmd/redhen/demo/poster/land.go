@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// drawHillRanges paints n ranges of hills in haze between two heights, and returns the nearest.
+// drawHillRanges paints n hazy ranges of hills between the heights top and bottom. It returns the
+// ridge of the nearest range.
 func (c *canvas) drawHillRanges(top, bottom float64, n int, rise float64) (l heightCurve) {
 	step := (bottom - top) / float64(n-1)
 	for i := range n {
@@ -31,7 +32,7 @@ func (c *canvas) drawHillsScene() {
 	c.drawBirds(c.aspectRatio-sunX, .22, 5)
 }
 
-// drawFir paints a tree whose foot is at x, y.
+// drawFir paints a fir tree whose base is at (x, y).
 func (c *canvas) drawFir(x, y, height float64, col colour) {
 	tiers := 5 + int(height*22)
 	half := func(side float64) (s shape) {
@@ -108,7 +109,7 @@ func (c *canvas) drawDunesScene() {
 	}
 }
 
-// drawDuneShadow paints the shadow of a dune, from its top at x.
+// drawDuneShadow paints the shadow on the lee side of a dune whose top is at x.
 func (c *canvas) drawDuneShadow(crest heightCurve, x, shadowDepth float64) {
 	var s shape
 	for t := 1.; t > 0; t -= .02 {

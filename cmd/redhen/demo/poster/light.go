@@ -1,9 +1,9 @@
 package poster
 
-// Light is the hour and the weather of a picture: its colours.
+// Light is the time of day or the weather in a picture. It selects the colour palette.
 type Light int
 
-// The lights.
+// The available lighting conditions.
 const (
 	LightDawn Light = iota
 	LightDay
@@ -13,20 +13,22 @@ const (
 	LightNight
 )
 
-// colour is red, green and blue, each from 0 to 255.
+// colour holds red, green and blue components, each from 0 to 255.
 type colour [3]float64
 
+// hexColour converts a value of the form 0xRRGGBB to a colour.
 func hexColour(rgb uint32) colour {
 	return colour{float64(rgb >> 16), float64(rgb >> 8 & 255), float64(rgb & 255)}
 }
 
-// blend returns the colour that lies the share t of the way to b.
+// blend interpolates linearly from a to b. The fraction t is clamped to the range from 0 to 1.
 func (a colour) blend(b colour, t float64) colour {
 	t = max(0, min(1, t))
 	return colour{a[0] + (b[0]-a[0])*t, a[1] + (b[1]-a[1])*t, a[2] + (b[2]-a[2])*t}
 }
 
-// palette is the colours of a light: the sky from above, the land from afar.
+// palette holds the colours for one [Light]. The sky colours run from top to bottom, and the land
+// colours from far to near.
 type palette struct{ zenithColour, skyColour, horizonColour, sunColour, farColour, midColour, nearColour colour }
 
 func (l Light) palette() palette {
@@ -41,7 +43,7 @@ func (l Light) palette() palette {
 	return palette{hexColour(p[0]), hexColour(p[1]), hexColour(p[2]), hexColour(p[3]), hexColour(p[4]), hexColour(p[5]), hexColour(p[6])}
 }
 
-// landColour is the colour of the land at a depth from 0, far, to 1, near.
+// landColour returns the colour of the land at a depth between 0 (far) and 1 (near).
 func (p palette) landColour(depth float64) colour {
 	if depth < .5 {
 		return p.farColour.blend(p.midColour, depth*2)
@@ -49,7 +51,7 @@ func (p palette) landColour(depth float64) colour {
 	return p.midColour.blend(p.nearColour, depth*2-1)
 }
 
-// fillStyle gives the colour at a height, and how much it covers, from 0 to 1.
+// fillStyle returns the colour to paint at height y, and its opacity from 0 to 1.
 type fillStyle func(y float64) (colour, float64)
 
 func solidFill(c colour) fillStyle { return translucentFill(c, 1) }
@@ -58,12 +60,14 @@ func translucentFill(c colour, opacity float64) fillStyle {
 	return func(float64) (colour, float64) { return c, opacity }
 }
 
-// gradientFill goes from the colour a at the height top to b at bottom.
+// gradientFill returns a vertical gradient from colour a at the height top to colour b at the
+// height bottom.
 func gradientFill(a, b colour, top, bottom float64) fillStyle {
 	return func(y float64) (colour, float64) { return a.blend(b, (y-top)/(bottom-top)), 1 }
 }
 
-// fadeOutFill covers as much as it says at the height from, and nothing at the height to.
+// fadeOutFill returns a fill that has the given opacity at the height from and becomes transparent
+// at the height to.
 func fadeOutFill(c colour, opacity, from, to float64) fillStyle {
 	return func(y float64) (colour, float64) { return c, opacity * max(0, min(1, (to-y)/(to-from))) }
 }

@@ -1,6 +1,6 @@
 package poster
 
-// jaggedPath returns the way from a to b, broken as rock is, without b.
+// jaggedPath returns a path from a to b that is jagged like rock. The path does not include b.
 func (c *canvas) jaggedPath(a, b point, jitter float64, subdivisions int) shape {
 	if subdivisions == 0 {
 		return shape{a}
@@ -10,7 +10,7 @@ func (c *canvas) jaggedPath(a, b point, jitter float64, subdivisions int) shape 
 	return append(c.jaggedPath(a, m, jitter, subdivisions-1), c.jaggedPath(m, b, jitter, subdivisions-1)...)
 }
 
-// drawPeak paints a mountain of snow with a side in the sun and one in the shade.
+// drawPeak paints a snow-covered mountain with a sunlit side and a shaded side.
 func (c *canvas) drawPeak(x, y, baseY, haze float64) {
 	h, top := baseY-y, point{x, y}
 	left, right, front := point{x - h*1.25, baseY}, point{x + h*1.25, baseY}, point{x + h*c.randBetween(-.3, .2), baseY}
@@ -28,7 +28,8 @@ func (c *canvas) drawPeak(x, y, baseY, haze float64) {
 	}
 }
 
-// drawMountainRange paints mountains that stand at the height foot, the highest at x.
+// drawMountainRange paints a mountain range whose base is at the height baseY. The highest peak is
+// at x.
 func (c *canvas) drawMountainRange(x, baseY, height float64) {
 	for at := c.randBetween(-.1, .1); at < c.aspectRatio+.2; at += c.randBetween(.22, .4) {
 		c.drawPeak(at, baseY-height*c.randBetween(.45, .7), baseY, .4)
@@ -63,7 +64,7 @@ func (c *canvas) drawSnowScene() {
 	}
 }
 
-// drawCottage paints a cottage with light in its windows, whose foot is at x, y.
+// drawCottage paints a cottage with lit windows whose base is at (x, y).
 func (c *canvas) drawCottage(x, y, size float64, rgb uint32, roof colour) {
 	paint, wall := c.painterAt(x, y, size), hexColour(rgb).blend(c.litColour(rgb), .5)
 	paint(rectangle(.2, -1, .11, .3), wall.blend(c.nearColour, .5))

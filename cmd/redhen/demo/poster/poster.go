@@ -1,5 +1,5 @@
-// Package poster paints pictures in the manner of travel posters, from a seed, and
-// wraps them as a camera does: the photos of the demo and of tests.
+// Package poster generates pictures in the style of travel posters from a random seed, and encodes
+// them as a camera would. The demo and the tests use them as sample photos.
 package poster
 
 import (
@@ -11,10 +11,10 @@ import (
 	"time"
 )
 
-// Scene is what a picture shows.
+// Scene is the subject of a picture.
 type Scene int
 
-// The scenes.
+// The available scenes.
 const (
 	SceneHills Scene = iota
 	SceneSea
@@ -31,16 +31,17 @@ const (
 	SceneHen
 )
 
-// Picture says what to paint. Equal ones give equal bytes on one kind of machine.
+// Picture describes what to paint. Equal values produce identical bytes on the same kind of
+// machine.
 type Picture struct {
 	Scene         Scene
 	Light         Light
 	Seed          uint64
 	Width, Height int       // in pixels, at least 1
-	TakenAt       time.Time // the clock on the wall; zero = the picture has no date
+	TakenAt       time.Time // wall-clock time; zero if the picture has no date
 }
 
-// Paint paints the picture.
+// Paint renders the picture.
 func (p Picture) Paint() *image.RGBA {
 	c := newCanvas(p)
 	[...]func(){
@@ -51,11 +52,11 @@ func (p Picture) Paint() *image.RGBA {
 	return c.img
 }
 
-// JPEG returns the picture as a file, with its date in Exif.
+// JPEG returns the picture as a JPEG file, with its date in the Exif metadata.
 func (p Picture) JPEG() []byte {
 	var b bytes.Buffer
 	if err := jpeg.Encode(&b, p.Paint(), &jpeg.Options{Quality: 86}); err != nil {
-		panic("poster: " + err.Error()) // a side of more than 65,535 pixels
+		panic("poster: " + err.Error()) // fails only if a side exceeds 65,535 pixels
 	}
 	if p.TakenAt.IsZero() {
 		return b.Bytes()
@@ -63,8 +64,8 @@ func (p Picture) JPEG() []byte {
 	return slices.Insert(b.Bytes(), 2, exifSegment(p.TakenAt)...)
 }
 
-// exifSegment returns the segment APP1 with one date: a first directory that points to a
-// second, which has DateTimeOriginal (CIPA DC-008, 4.6).
+// exifSegment returns a JPEG APP1 segment that holds a single date. The first image file directory
+// (IFD) points to a second one, which contains DateTimeOriginal (CIPA DC-008, 4.6).
 func exifSegment(taken time.Time) []byte {
 	const headerSize, ifdSize = 8, 18
 	be := binary.BigEndian

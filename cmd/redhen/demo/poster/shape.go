@@ -2,7 +2,8 @@ package poster
 
 import "math"
 
-// polygon returns the shape through the points x, y, x, y, ….
+// polygon returns the shape through the given points, which are listed as alternating x and y
+// coordinates.
 func polygon(xy ...float64) (s shape) {
 	for i := 0; i < len(xy); i += 2 {
 		s = append(s, point{xy[i], xy[i+1]})
@@ -23,7 +24,8 @@ func ellipse(x, y, rx, ry float64) (s shape) {
 
 func circleShape(x, y, r float64) shape { return ellipse(x, y, r, r) }
 
-// leafShape is a leaf from a to b, pointed at both ends, whose middle is bent aside.
+// leafShape returns a leaf shape from a to b that is pointed at both ends. Its middle is bent
+// sideways by bend.
 func leafShape(a, b point, width, bend float64) (s shape) {
 	dx, dy := b.x-a.x, b.y-a.y
 	length := math.Hypot(dx, dy)
@@ -35,7 +37,8 @@ func leafShape(a, b point, width, bend float64) (s shape) {
 	return s
 }
 
-// smoothed returns the shape with its corners cut until it is smooth (Chaikin, 1974).
+// smoothed returns the shape after cutting its corners repeatedly until it is smooth (Chaikin,
+// 1974).
 func (s shape) smoothed() shape {
 	for range 4 {
 		var cut shape
@@ -48,7 +51,8 @@ func (s shape) smoothed() shape {
 	return s
 }
 
-// painterAt returns a function that paints shapes around x, y in a size. A negative size looks the other way.
+// painterAt returns a function that paints shapes scaled by size, with their origin at (x, y). A
+// negative size mirrors the shapes horizontally.
 func (c *canvas) painterAt(x, y, size float64) func(shape, colour) {
 	return func(s shape, col colour) {
 		moved := make(shape, len(s))
@@ -59,11 +63,12 @@ func (c *canvas) painterAt(x, y, size float64) func(shape, colour) {
 	}
 }
 
-// heightCurve gives a height for each x.
+// heightCurve returns the height of a curve at each x.
 type heightCurve func(x float64) float64
 
-// randomRidge returns a line that wanders around the height y. Waves is the number of its
-// hills in a square; rough, from 0 to 0.6, how much each finer wave counts.
+// randomRidge returns a random curve that undulates around the height y. The parameter waves is the
+// number of hills per unit of width. The roughness, from 0 to 0.6, is the weight of each finer wave
+// relative to the previous one.
 func (c *canvas) randomRidge(y, amplitude, waves, roughness float64) heightCurve {
 	var phases [6]float64
 	for i := range phases {
@@ -78,7 +83,7 @@ func (c *canvas) randomRidge(y, amplitude, waves, roughness float64) heightCurve
 	}
 }
 
-// areaBelow is the shape from a line down to the height bottom.
+// areaBelow returns the shape between a curve and the height bottom.
 func (c *canvas) areaBelow(l heightCurve, bottom float64) shape {
 	s := polygon(c.aspectRatio+.01, bottom, -.01, bottom)
 	for x := -.01; x < c.aspectRatio+.02; x += .004 {

@@ -2,7 +2,8 @@ package poster
 
 import "math"
 
-// drawSky paints the sky down to the horizon, and the sun or the moon at a height. It returns that one's x.
+// drawSky paints the sky down to the horizon, and the sun or moon at the height sunY. It returns
+// the x coordinate of the sun or moon.
 func (c *canvas) drawSky(horizon, sunY, radius float64) float64 {
 	c.fillShape(rectangle(-.01, -.01, c.aspectRatio+.02, 1.02), func(y float64) (colour, float64) {
 		t := y / horizon
@@ -21,7 +22,7 @@ func (c *canvas) drawSky(horizon, sunY, radius float64) float64 {
 	return x
 }
 
-// drawStreakClouds paints long, thin clouds between two heights.
+// drawStreakClouds paints long, thin clouds between the heights top and bottom.
 func (c *canvas) drawStreakClouds(top, bottom float64) {
 	for range c.countForWidth(3) + 1 {
 		x, y, w := c.randBetween(0, c.aspectRatio), c.randBetween(top, bottom), c.randBetween(.14, .3)
@@ -32,7 +33,8 @@ func (c *canvas) drawStreakClouds(top, bottom float64) {
 	}
 }
 
-// drawCumulusClouds paints heaps of cloud with flat feet between two heights, away from the sun at x.
+// drawCumulusClouds paints flat-bottomed cumulus clouds between the heights top and bottom. The
+// clouds avoid the sun at sunX.
 func (c *canvas) drawCumulusClouds(sunX, top, bottom float64) {
 	n := c.countForWidth(1.5) + 1
 	for i := range n {
@@ -40,7 +42,7 @@ func (c *canvas) drawCumulusClouds(sunX, top, bottom float64) {
 		if math.Abs(x-sunX) < w+.07 {
 			x = sunX + math.Copysign(w+.09, x-sunX)
 		}
-		var puffs [7]point // where, and how large
+		var puffs [7]point // x is the offset of a puff, y is its radius
 		for j := range puffs {
 			t := float64(j-3) / 4
 			puffs[j] = point{t * w, w * c.randBetween(.26, .42) * (1.1 - t*t)}
@@ -59,7 +61,7 @@ func (c *canvas) drawCumulusClouds(sunX, top, bottom float64) {
 	}
 }
 
-// drawBirds paints a flock around a point.
+// drawBirds paints a flock of n birds around (x, y).
 func (c *canvas) drawBirds(x, y float64, n int) {
 	for i := range n {
 		at := point{x + (float64(i-n/2)+c.randBetween(-.3, .3))*.045, y + c.randBetween(-.05, .05)}
@@ -82,7 +84,7 @@ func (c *canvas) drawBalloonsScene() {
 
 func (c *canvas) drawBalloon(x, y, radius float64, rgb uint32) {
 	paint, dark := c.painterAt(x, y, radius), c.litColour(0x4a2c22)
-	gore := func(from float64) (s shape) { // from a meridian to the right edge
+	gore := func(from float64) (s shape) { // the envelope from one meridian to the right edge
 		for i := -40; i <= 40; i++ {
 			a := math.Abs(float64(i)) / 40 * 2.2
 			s = append(s, point{math.Sin(a) * [2]float64{from, 1}[min(1, max(0, i))], -math.Cos(a)})

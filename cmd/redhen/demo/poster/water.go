@@ -2,7 +2,7 @@ package poster
 
 import "math"
 
-// drawRipples paints n glints for each square of water below the shore.
+// drawRipples paints glints on the water below the height shore, n for each unit of width.
 func (c *canvas) drawRipples(shore, n float64) {
 	for range c.countForWidth(n) {
 		t := c.randBetween(.1, 1)
@@ -11,7 +11,7 @@ func (c *canvas) drawRipples(shore, n float64) {
 	}
 }
 
-// drawSea paints water below the horizon, with the road of the sun that stands at x.
+// drawSea paints water below the horizon, with the reflection of the sun at x.
 func (c *canvas) drawSea(horizon, x float64) {
 	deep := c.zenithColour.blend(c.nearColour, .55)
 	c.fillShape(rectangle(-.01, horizon, c.aspectRatio+.02, 1), gradientFill(c.skyColour.blend(c.midColour, .5), deep, horizon, 1))

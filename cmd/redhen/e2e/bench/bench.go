@@ -1,3 +1,6 @@
-// Package bench measures real boxes on a simulated line, each figure beside its floor or a peer.
-// Its tests print figures, and fail only where something does not work; DESIGN.md has the methods.
+// Package bench measures real boxes on a simulated wide-area network. It prints each result next to
+// a baseline, which is either the theoretical limit or the result of a comparable program.
+//
+// The tests only print measurements, and fail only if something does not work. DESIGN.md describes
+// the methods.
 package bench

@@ -18,19 +18,20 @@ import (
 
 const testPassword = "mia likes good eggs"
 
-// testBox is redhen in a house.
+// testBox is a redhen process and the house in which it runs.
 type testBox struct {
 	*boxproc.Box
 	houseNamespace
 }
 
-// testCircle has a box in each house of a street.
+// testCircle is a circle with one box in each house of a simulated network.
 type testCircle struct {
 	testNetwork
 	boxes []*testBox
 }
 
-// newCircle has a box with each of these state directories, and returns when all is settled.
+// newCircle starts one box for each of the given directories and joins the boxes into a circle. It
+// returns when the circle is fully replicated.
 func newCircle(t *testing.T, dirs ...string) testCircle {
 	c := testCircle{testNetwork: newTestNetwork(t, len(dirs))}
 	for i, h := range c.houses {
@@ -60,6 +61,7 @@ func (b *testBox) startProcess(t *testing.T) {
 
 func (b *testBox) process() processID { return processID(b.PID()) }
 
+// addBox creates the circle if b is the first box. Otherwise it invites b and has it join.
 func (c testCircle) addBox(t *testing.T, b *testBox) {
 	keeper := api.KeeperCredentials{Login: "keeper-" + b.name, Password: testPassword}
 	if b == c.boxes[0] {
@@ -71,7 +73,8 @@ func (c testCircle) addBox(t *testing.T, b *testBox) {
 	must(t, b.JoinCircle(t.Context(), api.JoinRequest{Ticket: ticket.Text, House: b.name, Box: "box-" + b.name, Keeper: keeper}, func(api.JoinProgress) {}))
 }
 
-// waitUntilReplicated returns when every box says that all is in all houses, and these reach each other directly.
+// waitUntilReplicated waits until every box reports that all spaces are replicated to all houses
+// and that the houses are connected directly.
 func (c testCircle) waitUntilReplicated(t *testing.T) {
 	t.Helper()
 	for _, b := range c.boxes {
@@ -80,7 +83,7 @@ func (c testCircle) waitUntilReplicated(t *testing.T) {
 			if err != nil || c.isReplicated(r) {
 				return err
 			}
-			time.Sleep(200 * time.Millisecond) // a report asks all houses
+			time.Sleep(200 * time.Millisecond) // each status report queries all houses
 			return errors.New(boxproc.FormatStatus(r))
 		})
 	}
@@ -100,7 +103,8 @@ func (c testCircle) isReplicated(r status.Report) bool {
 	return r.IsFullyReplicated() || len(c.boxes) == 1
 }
 
-// addUser makes an account at a box, and returns when its space is in all houses, which know its app's password.
+// addUser creates an account and an app password at a box. It returns when the user's space is in
+// all houses and every box accepts the app password.
 func (c testCircle) addUser(t *testing.T, at *testBox, login string) testUser {
 	_, err := at.AddAccount(t.Context(), api.AddAccountRequest{Login: login, FullName: login, Password: testPassword})
 	must(t, err)
@@ -114,7 +118,7 @@ func (c testCircle) addUser(t *testing.T, at *testBox, login string) testUser {
 	return p
 }
 
-// shardLeaders reads from the log who leads each shard, as far as this box knows.
+// shardLeaders parses the log of b and returns the leader of each shard, as far as b knows.
 func (c testCircle) shardLeaders(t *testing.T, b *testBox) map[string]*testBox {
 	boxes := map[string]*testBox{}
 	for _, other := range c.boxes {
@@ -131,7 +135,8 @@ func (c testCircle) shardLeaders(t *testing.T, b *testBox) map[string]*testBox {
 	return leaders
 }
 
-// addUserLedBy makes a person, who writes at a box until that leads their space.
+// addUserLedBy creates a user and writes as that user at a box until the box leads the user's
+// space.
 func (c testCircle) addUserLedBy(t *testing.T, at *testBox, login string) testUser {
 	before := c.shardLeaders(t, at)
 	p := c.addUser(t, at, login)
@@ -147,7 +152,7 @@ func (c testCircle) addUserLedBy(t *testing.T, at *testBox, login string) testUs
 	return p
 }
 
-// boxAfter is the box n houses down the street.
+// boxAfter returns the box n positions after b, wrapping around at the end.
 func (c testCircle) boxAfter(b *testBox, n int) *testBox {
 	for i := range c.boxes {
 		if c.boxes[i] == b {

@@ -14,13 +14,14 @@ import (
 	"testing"
 )
 
-// testUser has an account, and an app with a password of its own.
+// testUser is a user's login name and app password.
 type testUser struct{ login, appPassword string }
 
-// userClient is a person's app at one box. It keeps its connections, and is safe for concurrent use.
+// userClient is the HTTP client of one user at one box. It reuses its connections and is safe for
+// concurrent use.
 type userClient struct {
 	testUser
-	baseURL    string // of the box, without a slash at the end
+	baseURL    string // URL of the box, without a trailing slash
 	httpClient *http.Client
 }
 
@@ -30,14 +31,15 @@ func newHTTPClient() *http.Client {
 
 func (p testUser) clientFor(b *testBox) userClient { return userClient{p, b.URL(), newHTTPClient()} }
 
-// randomData is bytes that nobody has yet, and that cannot be packed.
+// randomData returns size random bytes, which can be neither deduplicated nor compressed.
 func randomData(size int64) *io.LimitedReader {
 	var seed [32]byte
 	rand.Read(seed[:]) // never fails
 	return &io.LimitedReader{R: mathrand.NewChaCha8(seed), N: size}
 }
 
-// doRequest sends a request, which must succeed, and reads all of the answer.
+// doRequest sends a request and copies the whole response body to into. A status of 300 or higher
+// is an error.
 func doRequest(client *http.Client, req *http.Request, into io.Writer) (http.Header, error) {
 	resp, err := client.Do(req)
 	if err != nil {
@@ -45,7 +47,7 @@ func doRequest(client *http.Client, req *http.Request, into io.Writer) (http.Hea
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode >= 300 {
-		errorBody, _ := io.ReadAll(io.LimitReader(resp.Body, 300)) // the status says enough, too
+		errorBody, _ := io.ReadAll(io.LimitReader(resp.Body, 300)) // the status is enough if the read fails
 		return nil, fmt.Errorf("%s %s: %s: %s", req.Method, req.URL, resp.Status, errorBody)
 	}
 	_, err = io.Copy(struct{ io.Writer }{into}, resp.Body)
@@ -60,7 +62,7 @@ func httpGet(client *http.Client, address string, into io.Writer) error {
 	return err
 }
 
-// davRequest sends a request about a path among the person's files; body may be nil.
+// davRequest sends a WebDAV request for a path in the user's space. The body may be nil.
 func (d userClient) davRequest(method, path string, body *io.LimitedReader, into io.Writer) (http.Header, error) {
 	req, err := http.NewRequest(method, d.baseURL+(&url.URL{Path: "/dav/" + d.login + "/" + path}).EscapedPath(), nil)
 	if err != nil {
@@ -81,17 +83,19 @@ func (d userClient) davRequestNoBody(method, path string, into io.Writer) error 
 	return err
 }
 
+// checkExists returns nil if a PROPFIND request finds the path.
 func (d userClient) checkExists(path string) error {
 	return d.davRequestNoBody("PROPFIND", path, io.Discard)
 }
 
-// putFile writes a file, in however many houses.
+// putFile writes a file, regardless of how many houses store it.
 func (d userClient) putFile(path string, body *io.LimitedReader) error {
 	_, err := d.davRequest(http.MethodPut, path, body, io.Discard)
 	return err
 }
 
-// putDurable writes a file, which must be answered as kept in more than one house.
+// putDurable writes a file. It returns an error unless the box reports that more than one house
+// stores it.
 func (d userClient) putDurable(path string, body *io.LimitedReader) error {
 	header, err := d.davRequest(http.MethodPut, path, body, io.Discard)
 	if copies := header.Get("Redhen-Kept"); err == nil && copies < "2" {
@@ -100,7 +104,7 @@ func (d userClient) putDurable(path string, body *io.LimitedReader) error {
 	return err
 }
 
-// newWebSession is a client with a session of the person.
+// newWebSession logs the user in to the web UI and returns a client with the session cookie.
 func (d userClient) newWebSession(t *testing.T) *http.Client {
 	client := newHTTPClient()
 	client.Jar, _ = cookiejar.New(nil) // never fails
@@ -114,7 +118,7 @@ func (d userClient) newWebSession(t *testing.T) *http.Client {
 	return client
 }
 
-// folderPageURL is where the pages show a folder of the person.
+// folderPageURL returns the URL of the web page that lists one of the user's folders.
 func (d userClient) folderPageURL(folder string) string {
 	return d.baseURL + "/files/" + d.login + "/" + folder
 }

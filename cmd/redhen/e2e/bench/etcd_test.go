@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// etcdCluster is a cluster of three, with the settings that it comes with.
+// etcdCluster is a three-member etcd cluster with default settings.
 type etcdCluster struct {
 	testNetwork
 	members    []processID
@@ -37,6 +37,7 @@ func newEtcdCluster(t *testing.T) etcdCluster {
 	return e
 }
 
+// callAPI posts a request to the JSON gateway of the member in a house and decodes the response.
 func (e etcdCluster) callAPI(ctx context.Context, at houseNamespace, path, body string, into any) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, fmt.Sprintf("http://%s:2379/v3/%s", at.lanAddr, path), strings.NewReader(body))
 	if err != nil {
@@ -53,7 +54,8 @@ func (e etcdCluster) putKey(ctx context.Context, at houseNamespace) error {
 	return e.callAPI(ctx, at, "kv/put", `{"key": "bm90ZQ==", "value": "ZWdncw=="}`, &struct{}{})
 }
 
-// putUntilAccepted returns when a write is accepted. It begins another every 100 ms: those for a dead leader are never answered.
+// putUntilAccepted returns when a write has been accepted. It starts another attempt every 100 ms,
+// because writes that were forwarded to a dead leader never get a response.
 func (e etcdCluster) putUntilAccepted(t *testing.T, at houseNamespace) {
 	var attempts sync.WaitGroup
 	defer attempts.Wait()
@@ -75,14 +77,14 @@ func (e etcdCluster) putUntilAccepted(t *testing.T, at houseNamespace) {
 	}
 }
 
-// waitUntilWritable returns when every member takes writes.
+// waitUntilWritable waits until every member accepts writes.
 func (e etcdCluster) waitUntilWritable(t *testing.T) {
 	for _, h := range e.houses {
 		e.putUntilAccepted(t, h)
 	}
 }
 
-// leaderAndFollower returns the house of the leader, and another.
+// leaderAndFollower returns the house of the leader and the house of one follower.
 func (e etcdCluster) leaderAndFollower(t *testing.T) (leader, follower houseNamespace) {
 	eventually(t, func() error {
 		for i, h := range e.houses {

@@ -13,12 +13,13 @@ import (
 )
 
 const (
-	failoverRuns      = 5               // for each figure
-	spaceSleepDelay   = 8 * time.Second // without a write
-	minOutageDuration = 5 * time.Second // at least: after a shorter gap friends take a line for unsteady, and are more patient for a while
+	failoverRuns      = 5               // per measurement
+	spaceSleepDelay   = 8 * time.Second // a space sleeps after this long without a write
+	minOutageDuration = 5 * time.Second // after a shorter outage, peers consider the link unstable and use longer timeouts for a while
 )
 
-// TestWrite_SmallWriteLatency: a small write, at the house that leads and at another.
+// TestWrite_SmallWriteLatency measures a small write, both at the leader's house and at a
+// follower's house.
 func TestWrite_SmallWriteLatency(t *testing.T) {
 	requireTools(t, "etcd")
 	c := newThreeHouseCircle(t)
@@ -32,7 +33,8 @@ func TestWrite_SmallWriteLatency(t *testing.T) {
 	printMeasurement("write_elsewhere_etcd", milliseconds(medianDuration(11, func() { must(t, e.putKey(t.Context(), follower)) })), "ms", milliseconds(RoundTripTime))
 }
 
-// TestSilence_LeaderFailoverTime: the house that leads falls silent, and somebody writes at another.
+// TestSilence_LeaderFailoverTime measures how long a write at another house takes after the
+// leader's house starts to drop all packets.
 func TestSilence_LeaderFailoverTime(t *testing.T) {
 	requireTools(t, "etcd")
 	t.Parallel()
@@ -55,12 +57,12 @@ func TestSilence_LeaderFailoverTime(t *testing.T) {
 	}
 }
 
-// measureFailover takes the house that leads the circle, has it lead a new person's space, too, and returns how long
-// their next write takes at another house.
+// measureFailover makes the leader of the circle also lead a new user's space, and then blackholes
+// the leader's house. It returns how long the user's next write takes at another house.
 func (c testCircle) measureFailover(t *testing.T, login string, idleTime time.Duration) time.Duration {
 	leader := c.shardLeaders(t, c.boxes[0])[ident.CircleShard.String()]
 	p := c.addUserLedBy(t, leader, login)
-	for end := time.Now().Add(rand.N(time.Second)); time.Now().Before(end); { // at any moment between two beats
+	for end := time.Now().Add(rand.N(time.Second)); time.Now().Before(end); { // pick a random moment between two heartbeats
 		must(t, p.clientFor(leader).putDurable("note", randomData(100)))
 	}
 	time.Sleep(idleTime)
@@ -81,7 +83,7 @@ func measureEtcdFailovers(t *testing.T) (durations []time.Duration) {
 		e.SetBlackholed(leader.publicAddr, true)
 		durations = append(durations, timeCall(func() { e.putUntilAccepted(t, follower) }))
 		e.SetBlackholed(leader.publicAddr, false)
-		time.Sleep(3 * time.Second) // who comes back has another election held
+		time.Sleep(3 * time.Second) // the returning member triggers another election
 		e.waitUntilWritable(t)
 	}
 	return durations

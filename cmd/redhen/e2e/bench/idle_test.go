@@ -12,17 +12,18 @@ import (
 
 const (
 	quiesceDelay = time.Minute
-	idleDuration = 5*time.Minute + 10*time.Second // in which every box asks its friends how they are
+	idleDuration = 5*time.Minute + 10*time.Second // long enough for every box to query its peers' status
 )
 
-// idleUsage is what the busiest house of a street uses while nobody does anything.
+// idleUsage is the resource usage of the busiest house while no user is active.
 type idleUsage struct {
-	bytesPerSecond float64 // bytes a second, to one friend
-	memoryMiB      float64 // MiB
-	cpuPercent     float64 // percent of a core
+	bytesPerSecond float64 // to a single peer
+	memoryMiB      float64
+	cpuPercent     float64 // percent of one core
 }
 
-// TestIdle_ResourceUsage: three houses with 100 spaces, beside an empty etcd.
+// TestIdle_ResourceUsage measures three idle houses with 100 spaces. The baseline is an empty etcd
+// cluster.
 func TestIdle_ResourceUsage(t *testing.T) {
 	requireTools(t, "etcd")
 	t.Parallel()
@@ -33,7 +34,7 @@ func TestIdle_ResourceUsage(t *testing.T) {
 	}
 	c.waitUntilReplicated(t)
 	time.Sleep(quiesceDelay)
-	c.waitUntilReplicated(t) // each has heard that the new spaces have come to rest
+	c.waitUntilReplicated(t) // every box has learned that the new spaces are idle
 	boxUsage := c.startUsageMeter(t, []processID{c.boxes[0].process(), c.boxes[1].process(), c.boxes[2].process()})
 	etcdUsage := e.startUsageMeter(t, e.members)
 	time.Sleep(idleDuration)
@@ -43,7 +44,8 @@ func TestIdle_ResourceUsage(t *testing.T) {
 	printMeasurement("idle_processor", got.cpuPercent, "%", baseline.cpuPercent)
 }
 
-// startUsageMeter returns what tells the use from now until it is called. Each house has one of the programs.
+// startUsageMeter starts measuring, and returns a function that reports the usage from now until it
+// is called. The slice holds one process for each house.
 func (s testNetwork) startUsageMeter(t *testing.T, processes []processID) func() idleUsage {
 	began := time.Now()
 	var peak idleUsage

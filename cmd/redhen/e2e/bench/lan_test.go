@@ -13,7 +13,8 @@ import (
 	"time"
 )
 
-// baselineServer is Go's file server, in the house of a box.
+// baselineServer is Go's [http.FileServer], running in the house of a box. It provides the baseline
+// for requests on the LAN.
 type baselineServer struct {
 	processID
 	dir, baseURL string
@@ -29,7 +30,7 @@ func newBaselineServer(t *testing.T, h houseNamespace) baselineServer {
 	return p
 }
 
-// addFile returns what fetches the content from the server.
+// addFile stores the content on the server and returns a function that downloads it.
 func (p baselineServer) addFile(t *testing.T, content io.Reader) (fetch func()) {
 	f, err := os.CreateTemp(p.dir, "")
 	must(t, err)
@@ -39,7 +40,8 @@ func (p baselineServer) addFile(t *testing.T, content io.Reader) (fetch func()) 
 	return func() { must(t, httpGet(p.httpClient, p.baseURL+filepath.Base(f.Name()), io.Discard)) }
 }
 
-// compareLatency returns the usual time of an answer, which must have these words, and that of its bytes from the plain server.
+// compareLatency returns the median duration of a request, and the median time to download the same
+// response body from the baseline server. The response must contain wantText.
 func (p baselineServer) compareLatency(t *testing.T, wantText string, request func(io.Writer) error) (latency, baseline time.Duration) {
 	var body bytes.Buffer
 	must(t, request(&body))
@@ -49,13 +51,13 @@ func (p baselineServer) compareLatency(t *testing.T, wantText string, request fu
 	return medianDuration(51, func() { must(t, request(io.Discard)) }), medianDuration(51, p.addFile(t, &body))
 }
 
-// TestLists_FolderListingLatency: a folder of 1,000 names, in the home network.
+// TestLists_FolderListingLatency measures listing a folder of 1,000 files over the LAN.
 func TestLists_FolderListingLatency(t *testing.T) {
 	requireTools(t)
 	c := newCircle(t, t.TempDir())
 	d, p := c.addUser(t, c.boxes[0], "mia").clientFor(c.boxes[0]), newBaselineServer(t, c.houses[0])
 	d.putMany(t, "notes", 1000, 1000, d.putFile)
-	time.Sleep(4 * time.Second) // the state is written
+	time.Sleep(4 * time.Second) // wait until the state file is written
 	latency, baseline := p.compareLatency(t, "note 99.dat", func(w io.Writer) error { return d.davRequestNoBody("PROPFIND", "notes", w) })
 	printMeasurement("list_by_program", milliseconds(latency), "ms", milliseconds(baseline))
 	browser := d.newWebSession(t)
@@ -63,7 +65,8 @@ func TestLists_FolderListingLatency(t *testing.T) {
 	printMeasurement("list_by_page", milliseconds(latency), "ms", milliseconds(baseline))
 }
 
-// TestDownload_CPUTimePerGB: the processor's time for a GB in the home network, at the first read after a start and at the next.
+// TestDownload_CPUTimePerGB measures the CPU time for serving 1 GB over the LAN, both on the first
+// read after a start and on the next read.
 func TestDownload_CPUTimePerGB(t *testing.T) {
 	requireTools(t)
 	const size = 1e9

@@ -17,10 +17,11 @@ import (
 
 const (
 	largeFileSize         = 200 << 20
-	uplinkTransferSeconds = largeFileSize / payloadBytesPerSecond // seconds
+	uplinkTransferSeconds = largeFileSize / payloadBytesPerSecond // time to send the large file once over one uplink
 )
 
-// TestLarge_ReplicationTime: a film is put at one house, and travels to the others while somebody writes notes.
+// TestLarge_ReplicationTime uploads a video at one house and measures how long it takes to reach
+// the other houses. Another user writes small files in the meantime.
 func TestLarge_ReplicationTime(t *testing.T) {
 	requireTools(t)
 	c := newThreeHouseCircle(t)
@@ -50,7 +51,8 @@ func TestLarge_ReplicationTime(t *testing.T) {
 	printMeasurement("large_write_meanwhile", milliseconds(stopWrites()), "ms", milliseconds(RoundTripTime))
 }
 
-// TestLarge_SyncthingBaseline is the same for the peer.
+// TestLarge_SyncthingBaseline measures how long Syncthing takes to replicate a file of the same
+// size.
 func TestLarge_SyncthingBaseline(t *testing.T) {
 	requireTools(t, "syncthing")
 	t.Parallel()
@@ -64,7 +66,9 @@ func TestLarge_SyncthingBaseline(t *testing.T) {
 	}
 }
 
-// TestReturn_CatchUpAfterDowntime: a box that was switched off fetches what two others have, while somebody writes notes at one of them.
+// TestReturn_CatchUpAfterDowntime measures how fast a box that was switched off fetches a large
+// file that the two other boxes have. A user writes small files at one of those boxes in the
+// meantime.
 func TestReturn_CatchUpAfterDowntime(t *testing.T) {
 	requireTools(t)
 	c := newThreeHouseCircle(t)
@@ -75,7 +79,7 @@ func TestReturn_CatchUpAfterDowntime(t *testing.T) {
 	must(t, mia.clientFor(a).putFile("film", randomData(largeFileSize)))
 	eventually(t, func() error { return b.checkHasLargeFile(mia, "film") })
 	c.SetUnthrottled(false)
-	for range 30 { // the boxes get used to their line again
+	for range 30 { // let the boxes adapt to the throttled network again
 		must(t, ben.clientFor(a).putDurable("note", randomData(100)))
 	}
 	stopWrites := startSmallWrites(t, ben.clientFor(a))
@@ -87,9 +91,10 @@ func TestReturn_CatchUpAfterDowntime(t *testing.T) {
 	printMeasurement("return_write_meanwhile", milliseconds(stopWrites()), "ms", milliseconds(RoundTripTime))
 }
 
-// checkHasLargeFile returns nil when the box lists a file, and has as many bytes of chunks on its disk as a large one.
+// checkHasLargeFile returns nil if the box lists the file and its chunks on disk add up to at least
+// largeFileSize bytes.
 func (b *testBox) checkHasLargeFile(p testUser, path string) error {
-	time.Sleep(50 * time.Millisecond) // looking takes a processor that the boxes need
+	time.Sleep(50 * time.Millisecond) // polling takes CPU time that the boxes need
 	chunks, err := filepath.Glob(filepath.Join(b.StateDir, statedir.ChunksDir, "??", strings.Repeat("[0-9a-f]", 64)))
 	if err != nil {
 		return err
@@ -106,10 +111,11 @@ func (b *testBox) checkHasLargeFile(p testUser, path string) error {
 	return p.clientFor(b).checkExists(path)
 }
 
-// startSmallWrites writes two a second until stop, which returns how long one usually took.
+// startSmallWrites writes two small files per second until stop is called. The stop function
+// returns the median duration of a write.
 func startSmallWrites(t *testing.T, d userClient) (stop func() time.Duration) {
 	done, result := make(chan struct{}), make(chan time.Duration)
-	go func() { // ends with stop
+	go func() { // exits when stop is called
 		var durations []time.Duration
 		for {
 			durations = append(durations, timeCall(func() {

@@ -12,7 +12,8 @@ import (
 	"testing"
 )
 
-// loopDisk is ext4 on a loop device, which counts what is really read and written.
+// loopDisk is an ext4 file system on a loop device. It stands in for an SD card, and the device
+// counts the bytes that are really read and written.
 type loopDisk struct{ imagePath, mountPoint string }
 
 func newLoopDisk(t *testing.T) loopDisk {
@@ -23,12 +24,12 @@ func newLoopDisk(t *testing.T) loopDisk {
 	return c
 }
 
-// mount mounts it as images/init has a card mounted.
+// mount mounts the disk with the options that images/init uses for an SD card.
 func (c loopDisk) mount(t *testing.T) {
 	runCommands(t, "mount -o loop,noatime,lazytime %s %s", c.imagePath, c.mountPoint)
 }
 
-// dropCaches has the system forget what it holds of the card in memory.
+// dropCaches remounts the disk, so that the kernel drops everything that it has cached from it.
 func (c loopDisk) dropCaches(t *testing.T) {
 	runCommands(t, "umount %s", c.mountPoint)
 	c.mount(t)
@@ -37,7 +38,8 @@ func (c loopDisk) dropCaches(t *testing.T) {
 func (c loopDisk) bytesRead(t *testing.T) float64    { return c.readByteCounter(t, 2) }
 func (c loopDisk) bytesWritten(t *testing.T) float64 { return c.readByteCounter(t, 6) }
 
-// readByteCounter reads a count of sectors (Linux, Documentation/block/stat.rst).
+// readByteCounter reads a sector counter of the device and converts it to bytes (Linux,
+// Documentation/block/stat.rst).
 func (c loopDisk) readByteCounter(t *testing.T, field int) float64 {
 	var dir syscall.Stat_t
 	must(t, syscall.Stat(c.mountPoint, &dir))

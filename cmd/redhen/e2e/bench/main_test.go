@@ -24,7 +24,7 @@ var (
 	serveDirFlag = flag.String("serve", "", "be the plain file server of this folder")
 )
 
-// Patience, for slow machines.
+// Settings for polling. The timeout is generous because some machines are slow.
 const (
 	waitTimeout  = 150 * time.Second
 	pollInterval = 20 * time.Millisecond
@@ -41,7 +41,8 @@ func TestMain(m *testing.M) {
 	os.Exit(homenet.Main(m.Run))
 }
 
-// requireTools fails a measurement that cannot be made.
+// requireTools fails the test unless the redhen binary, network namespaces and the given programs
+// are available.
 func requireTools(t *testing.T, programs ...string) {
 	t.Helper()
 	if *programFlag == "" {
@@ -57,12 +58,13 @@ func requireTools(t *testing.T, programs ...string) {
 	}
 }
 
-// printMeasurement prints one line: name value unit floor.
+// printMeasurement prints one line in the format "name value unit baseline".
 func printMeasurement(name string, value float64, unit string, baseline float64) {
 	fmt.Println(name, formatNumber(value), unit, formatNumber(baseline))
 }
 
-// formatNumber keeps three digits, and all before the point.
+// formatNumber formats v with three significant digits, but keeps all digits before the decimal
+// point.
 func formatNumber(v float64) string {
 	if v == 0 {
 		return "0"
@@ -76,14 +78,14 @@ func median(durations []time.Duration) time.Duration {
 	return slices.Sorted(slices.Values(durations))[len(durations)/2]
 }
 
-// timeCall is how long do takes.
+// timeCall returns how long fn takes.
 func timeCall(fn func()) time.Duration {
 	began := time.Now()
 	fn()
 	return time.Since(began)
 }
 
-// medianDuration is the median time of so many runs.
+// medianDuration calls fn the given number of times and returns the median duration.
 func medianDuration(runs int, fn func()) time.Duration {
 	var durations []time.Duration
 	for range runs {
@@ -99,7 +101,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// eventually tries until there is no error.
+// eventually calls try until it returns nil. It fails the test after waitTimeout.
 func eventually(t *testing.T, try func() error) {
 	t.Helper()
 	for began := time.Now(); ; time.Sleep(pollInterval) {
@@ -113,7 +115,8 @@ func eventually(t *testing.T, try func() error) {
 	}
 }
 
-// runCommands runs commands, one a line, whose words have no spaces.
+// runCommands formats a script and runs each line as a command. Arguments are split at spaces and
+// cannot be quoted.
 func runCommands(t *testing.T, format string, args ...any) {
 	t.Helper()
 	for line := range strings.Lines(fmt.Sprintf(format, args...)) {
@@ -124,7 +127,7 @@ func runCommands(t *testing.T, format string, args ...any) {
 	}
 }
 
-// dumpLogOnFailure shows the end of a log when the test has failed.
+// dumpLogOnFailure prints the end of a log file during cleanup if the test has failed.
 func dumpLogOnFailure(t *testing.T, log string) {
 	t.Cleanup(func() {
 		if t.Failed() {

@@ -22,11 +22,12 @@ import (
 
 const (
 	millionFiles   = 1_000_000
-	unmatchedQuery = "ostrich" // in no name
+	unmatchedQuery = "ostrich" // occurs in no file name
 )
 
-// TestMillion_StartSearchAndStop: a box with 1,000,000 files in one space starts from a card of which nothing is in memory, is searched,
-// loses its power, and stops. The floor of starts and stops is the same box before it was filled.
+// TestMillion_StartSearchAndStop measures a box with 1,000,000 files in one space. The box starts
+// from a disk with a cold cache, serves searches, loses power, and shuts down. The baseline for
+// starts and stops is the same box before it was filled.
 func TestMillion_StartSearchAndStop(t *testing.T) {
 	requireTools(t, "mkfs.ext4")
 	disk := newLoopDisk(t)
@@ -35,7 +36,7 @@ func TestMillion_StartSearchAndStop(t *testing.T) {
 	appPassword, err := b.AddAppPassword(t.Context(), "keeper-"+b.name, "laptop")
 	must(t, err)
 	d := testUser{"keeper-" + b.name, appPassword.Password}.clientFor(b)
-	d.putMany(t, "notes", 16, 20e3, d.putFile) // the million share their contents
+	d.putMany(t, "notes", 16, 20e3, d.putFile) // the million files share the contents of these
 	start := func(path string) (elapsed time.Duration, megabytes float64) {
 		disk.dropCaches(t)
 		began, before := time.Now(), disk.bytesRead(t)
@@ -51,7 +52,7 @@ func TestMillion_StartSearchAndStop(t *testing.T) {
 	debug.FreeOSMemory()
 	folder, name := raftnodetest.GeneratedFileName(millionFiles / 2)
 	baseline := milliseconds(timeInMemorySearch(t))
-	b.startProcess(t) // the box has never seen this state
+	b.startProcess(t) // the box has never opened this state file
 	eventually(t, func() error { return d.checkExists(folder + "/" + name) })
 	b.Stop()
 	for _, after := range []string{"", "_after_power_cut"} {
@@ -74,11 +75,11 @@ func TestMillion_StartSearchAndStop(t *testing.T) {
 	must(t, d.putFile("last", randomData(100)))
 	printMeasurement("million_stop", timeCall(b.Stop).Seconds(), "s", baselineStop.Seconds())
 	start(folder + "/" + name)
-	time.Sleep(3 * time.Second) // all that walks a state after a start has begun
+	time.Sleep(3 * time.Second) // all background scans of the state have started by then
 	printMeasurement("million_stop_after_start", timeCall(b.Stop).Seconds(), "s", baselineStop.Seconds())
 }
 
-// spaceStatePath is the state file of the box's one space.
+// spaceStatePath returns the path of the state file of the box's only space.
 func (b *testBox) spaceStatePath(t *testing.T) string {
 	entries, err := os.ReadDir(filepath.Join(b.StateDir, statedir.ShardsDir))
 	must(t, err)
@@ -91,7 +92,8 @@ func (b *testBox) spaceStatePath(t *testing.T) string {
 	return ""
 }
 
-// checkShardFileExists returns nil when a file of that pattern lies beside the states.
+// checkShardFileExists returns nil if a file in the directory of the shard states matches the
+// pattern.
 func (b *testBox) checkShardFileExists(pattern string) error {
 	found, err := filepath.Glob(filepath.Join(b.StateDir, statedir.ShardsDir, pattern))
 	if err == nil && len(found) == 0 {
@@ -100,7 +102,8 @@ func (b *testBox) checkShardFileExists(pattern string) error {
 	return err
 }
 
-// timeInMemorySearch is how long a search takes where all names stand side by side in memory.
+// timeInMemorySearch returns how long a search takes when all file names are stored contiguously in
+// memory.
 func timeInMemorySearch(t *testing.T) time.Duration {
 	var names []byte
 	for n := range millionFiles {
@@ -114,7 +117,8 @@ func timeInMemorySearch(t *testing.T) time.Duration {
 	})
 }
 
-// searchFunc returns what asks the page, which must show a hit in that folder; without one, none.
+// searchFunc returns a function that requests the search page. The page must show a hit in the
+// given folder, or no hit if folder is empty.
 func (d userClient) searchFunc(t *testing.T, session *http.Client, query, folder string) func() {
 	return func() {
 		var page strings.Builder

@@ -21,20 +21,21 @@ import (
 	"redhen/cmd/redhen/e2e/nat"
 )
 
-// payloadBytesPerSecond is what the uplink carries a second beside the headers of IP and TCP.
+// payloadBytesPerSecond is the rate of the uplink without the IP and TCP headers.
 const payloadBytesPerSecond = UplinkBytesPerSecond * 1448 / 1500
 
-// houseCounter numbers the houses of all streets.
+// houseCounter numbers the houses across all test networks.
 var houseCounter atomic.Int32
 
-// houseNamespace is a network namespace. Other houses reach it over the line, the tests through its home network.
+// houseNamespace is a network namespace. Other houses reach it over the simulated WAN, and the
+// tests reach it over its LAN.
 type houseNamespace struct {
 	name       string
 	publicAddr netip.Addr
-	lanAddr    string // its address in the home network
+	lanAddr    string
 }
 
-// testNetwork is houses on one line.
+// testNetwork is a set of houses that are connected by one simulated WAN.
 type testNetwork struct {
 	*WAN
 	houses []houseNamespace
@@ -54,7 +55,8 @@ func newTestNetwork(t *testing.T, houseCount int) testNetwork {
 	return s
 }
 
-// newHouse returns a house, and the far end of its line. Its namespace ends with the program.
+// newHouse creates a house and returns it with the TUN device at the WAN end of its uplink. The
+// namespace is removed when the test binary exits.
 func newHouse(t *testing.T) (houseNamespace, *os.File) {
 	n := houseCounter.Add(1)
 	h := houseNamespace{fmt.Sprint("house", n), netip.AddrFrom4([4]byte{8, 1, byte(n), 2}), fmt.Sprintf("192.168.%d.2", n)}
@@ -77,7 +79,7 @@ func newHouse(t *testing.T) (houseNamespace, *os.File) {
 	return h, wan
 }
 
-// processID is a running program, by its ID.
+// processID identifies a running process.
 type processID int
 
 // startProgram runs a program in the house until the test ends.
@@ -91,13 +93,14 @@ func (h houseNamespace) startProgram(t *testing.T, args ...string) processID {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	must(t, cmd.Start())
 	t.Cleanup(func() {
-		syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // with its children; fails when all are gone
+		syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // kills its children too; fails if all have exited
 		cmd.Wait()
 	})
 	return processID(cmd.Process.Pid)
 }
 
-// cpuTime is the processor time of all its threads so far (clock_getcpuclockid(3)).
+// cpuTime returns the CPU time that all threads of the process have used so far
+// (clock_getcpuclockid(3)).
 func (p processID) cpuTime(t *testing.T) time.Duration {
 	var spent syscall.Timespec
 	if _, _, errno := syscall.Syscall(syscall.SYS_CLOCK_GETTIME, uintptr(^p<<3|2), uintptr(unsafe.Pointer(&spent)), 0); errno != 0 {
@@ -106,14 +109,15 @@ func (p processID) cpuTime(t *testing.T) time.Duration {
 	return time.Duration(spent.Nano())
 }
 
-// cpuTimeDuring is the processor time that it takes while do runs.
+// cpuTimeDuring returns the CPU time that the process uses while fn runs.
 func (p processID) cpuTimeDuring(t *testing.T, fn func()) time.Duration {
 	before := p.cpuTime(t)
 	fn()
 	return p.cpuTime(t) - before
 }
 
-// anonMemoryMiB is what the kernel cannot take back, in MiB.
+// anonMemoryMiB returns the resident anonymous memory of the process in MiB. The kernel cannot
+// reclaim this memory.
 func (p processID) anonMemoryMiB(t *testing.T) float64 {
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p))
 	must(t, err)

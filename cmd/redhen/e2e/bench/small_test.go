@@ -22,12 +22,14 @@ const (
 	smallFileSize  = 4 << 10
 )
 
-// maxFilesPerSecond is how many files of a size the uplink carries a second, when each goes to two houses.
+// maxFilesPerSecond returns how many files of the given size the uplink can carry per second if
+// each file is sent to two houses.
 func maxFilesPerSecond(size float64) float64 { return payloadBytesPerSecond / (2 * size) }
 
 func filesPerSecond(files int, d time.Duration) float64 { return float64(files) / d.Seconds() }
 
-// TestSmall_WebDAVUploadRate: many small files, by a program with 128 connections.
+// TestSmall_WebDAVUploadRate measures uploading many small files with a WebDAV client that uses 128
+// connections.
 func TestSmall_WebDAVUploadRate(t *testing.T) {
 	requireTools(t)
 	c := newThreeHouseCircle(t)
@@ -37,7 +39,7 @@ func TestSmall_WebDAVUploadRate(t *testing.T) {
 	printMeasurement("small_20kB_by_program", filesPerSecond(600, timeCall(func() { d.putMany(t, "letters", 600, 20e3, d.putDurable) })), "files/s", maxFilesPerSecond(20e3))
 }
 
-// putMany fills a new folder through 128 connections.
+// putMany creates a folder and fills it with files over 128 connections.
 func (d userClient) putMany(t *testing.T, folder string, files int, size int64, put func(string, *io.LimitedReader) error) {
 	must(t, d.davRequestNoBody("MKCOL", folder, io.Discard))
 	var group errgroup.Group
@@ -48,10 +50,11 @@ func (d userClient) putMany(t *testing.T, folder string, files int, size int64, 
 	must(t, group.Wait())
 }
 
-// TestSmall_BundleUploadRate: the same files in the page's requests, without a browser that needs the same processor.
+// TestSmall_BundleUploadRate uploads the same small files with the bundle requests that the web
+// page sends. It uses no browser, because a browser would compete for the CPU.
 func TestSmall_BundleUploadRate(t *testing.T) {
 	requireTools(t)
-	const filesPerBundle, concurrency = 100, 3 // as the page's script has it
+	const filesPerBundle, concurrency = 100, 3 // the values that the page's script uses
 	c := newThreeHouseCircle(t)
 	d := c.addUserLedBy(t, c.boxes[0], "mia").clientFor(c.boxes[0])
 	must(t, d.davRequestNoBody("MKCOL", "notes", io.Discard))
@@ -68,7 +71,8 @@ func TestSmall_BundleUploadRate(t *testing.T) {
 	printMeasurement("small_in_bundles", filesPerSecond(smallFileCount, elapsed), "files/s", maxFilesPerSecond(smallFileSize))
 }
 
-// postBundle sends so many small files in one request; each must be answered as kept in two houses.
+// postBundle uploads the given number of small files in one request. The box must report two copies
+// of each file.
 func (d userClient) postBundle(session *http.Client, folder string, from, files int) error {
 	var members []string
 	for n := range files {
@@ -88,7 +92,8 @@ func (d userClient) postBundle(session *http.Client, folder string, from, files 
 	return err
 }
 
-// TestSmall_BrowserUploadRate: the same files, chosen on the page in Chromium, until it says that they are kept.
+// TestSmall_BrowserUploadRate selects the same small files on the web page in Chromium, and
+// measures the time until the page reports that they are stored.
 func TestSmall_BrowserUploadRate(t *testing.T) {
 	requireTools(t, "chromium")
 	c := newThreeHouseCircle(t)
@@ -101,7 +106,7 @@ func TestSmall_BrowserUploadRate(t *testing.T) {
 	must(t, chromedp.Do(browser, chromedp.Navigate(d.baseURL+"/login"),
 		chromedp.SendKeys("[name=login]", d.login), chromedp.SendKeys("[name=password]", testPassword+"\r"),
 		chromedp.WaitReady(`a[href^="/files"]`), chromedp.Navigate(d.folderPageURL("notes")), chromedp.WaitReady(field)))
-	time.Sleep(2 * time.Second) // a browser has much to do at its start
+	time.Sleep(2 * time.Second) // a browser is busy right after it starts
 	elapsed := timeCall(func() {
 		must(t, chromedp.Do(browser, chromedp.SetUploadFiles(field, paths, chromedp.NodeReady)))
 		eventually(t, func() error { return checkPageNotice(browser, "Kept in") })
@@ -110,7 +115,7 @@ func TestSmall_BrowserUploadRate(t *testing.T) {
 	printMeasurement("small_by_page", filesPerSecond(smallFileCount, elapsed), "files/s", maxFilesPerSecond(smallFileSize))
 }
 
-// checkPageNotice returns nil when a note on the page has these words.
+// checkPageNotice returns nil if a notice on the page contains wantText.
 func checkPageNotice(browser context.Context, wantText string) error {
 	note, err := chromedp.Run(browser, chromedp.Evaluate[string](`Array.from(document.querySelectorAll(".note"), n => n.textContent).join()`))
 	if err == nil && !strings.Contains(note, wantText) {
@@ -119,7 +124,7 @@ func checkPageNotice(browser context.Context, wantText string) error {
 	return err
 }
 
-// checkFileCount returns nil when a folder has so many files.
+// checkFileCount returns nil if the folder contains exactly the given number of files.
 func (d userClient) checkFileCount(folder string, files int) error {
 	var list strings.Builder
 	err := d.davRequestNoBody("PROPFIND", folder, &list)
@@ -129,7 +134,8 @@ func (d userClient) checkFileCount(folder string, files int) error {
 	return err
 }
 
-// TestSmall_SyncthingBaseline is the same for the peer, until a second house has all.
+// TestSmall_SyncthingBaseline measures how long Syncthing takes until a second house has all of the
+// small files.
 func TestSmall_SyncthingBaseline(t *testing.T) {
 	requireTools(t, "syncthing")
 	s := newSyncthingCluster(t)

@@ -15,7 +15,8 @@ import (
 	"testing"
 )
 
-// syncthingConfig names the others by their addresses, and has Syncthing ask nobody else anything.
+// syncthingConfig lists the other devices by address. It disables every feature that would make
+// Syncthing contact anyone else.
 const syncthingConfig = `<configuration version="35">
 <folder id="files" path="%s" type="sendreceive" rescanIntervalS="0" fsWatcherEnabled="false">%s</folder>
 %s
@@ -29,7 +30,7 @@ const syncthingConfig = `<configuration version="35">
 </options>
 </configuration>`
 
-// syncthingCluster shares one folder between three houses.
+// syncthingCluster is three Syncthing instances, one in each house, that share a folder.
 type syncthingCluster struct {
 	testNetwork
 	folders    []string
@@ -49,7 +50,7 @@ func newSyncthingCluster(t *testing.T) syncthingCluster {
 	for i, h := range s.houses {
 		var shares, devices string
 		for n, id := range ids {
-			address := "dynamic" // two that call each other at once hang, so only the later one calls
+			address := "dynamic" // simultaneous dials hang, so only the later device dials
 			if n < i {
 				address = fmt.Sprintf("tcp://%s:22000", s.houses[n].publicAddr)
 			}
@@ -97,12 +98,12 @@ func (s syncthingCluster) checkConnected(at houseNamespace) error {
 	return nil
 }
 
-// rescanFolder has the first house look for new files.
+// rescanFolder makes the instance in the first house scan for new files.
 func (s syncthingCluster) rescanFolder(t *testing.T) {
 	must(t, s.callAPI(http.MethodPost, s.houses[0], "db/scan?folder=files", io.Discard))
 }
 
-// waitForFiles returns when so many houses have so many whole files.
+// waitForFiles waits until the given number of houses each have the given number of complete files.
 func (s syncthingCluster) waitForFiles(t *testing.T, houses, files int) {
 	eventually(t, func() error {
 		complete := 0
@@ -118,8 +119,10 @@ func (s syncthingCluster) waitForFiles(t *testing.T, houses, files int) {
 	})
 }
 
+// countCompleteFiles counts the entries of a folder. It skips hidden entries, such as Syncthing's
+// temporary files.
 func countCompleteFiles(folder string) (n int) {
-	entries, _ := os.ReadDir(folder) // what cannot be read is not there
+	entries, _ := os.ReadDir(folder) // unreadable entries count as missing
 	for _, e := range entries {
 		if !strings.HasPrefix(e.Name(), ".") {
 			n++
@@ -128,7 +131,7 @@ func countCompleteFiles(folder string) (n int) {
 	return n
 }
 
-// writeRandomFiles makes so many files of noise in a folder, and returns their paths.
+// writeRandomFiles writes files with random content to a folder and returns their paths.
 func writeRandomFiles(t *testing.T, folder string, files int, size int64) (paths []string) {
 	for i := range files {
 		content, err := io.ReadAll(randomData(size))

@@ -9,38 +9,41 @@ import (
 	"time"
 )
 
-// The line between the houses.
+// Parameters of the simulated network between the houses.
 const (
-	UplinkBytesPerSecond = 40e6 / 8               // bytes of IP packets a second that a house sends
-	RoundTripTime        = 100 * time.Millisecond // there and back
-	maxQueueDelay        = 100 * time.Millisecond // a router drops what would wait longer
-	maxPacketsInFlight   = 1 << 14                // packets of one house on their way, at most
+	UplinkBytesPerSecond = 40e6 / 8               // upload rate of a house, IP headers included
+	RoundTripTime        = 100 * time.Millisecond // between any two houses
+	maxQueueDelay        = 100 * time.Millisecond // a router drops packets that would wait longer
+	maxPacketsInFlight   = 1 << 14                // per sending house
 )
 
-// WAN carries IP packets between houses. Each sends at the rate of its uplink, through its router's
-// queue, and receives without a bound. It is safe for concurrent use.
+// WAN is a simulated wide-area network that carries IP packets between houses. Each house sends
+// through its router's queue at the rate of its uplink. The receive rate is unlimited. A WAN is
+// safe for concurrent use.
 type WAN struct {
 	houses map[netip.Addr]io.ReadWriter
 
-	mu          sync.Mutex // guards the rest
+	mu          sync.Mutex // guards the fields below
 	unthrottled bool
 	blackholed  map[netip.Addr]bool
 	bytesSent   map[[2]netip.Addr]int64
 }
 
-// inFlightPacket is a packet on its way.
+// inFlightPacket is a packet that has been sent and has not arrived yet.
 type inFlightPacket struct {
 	packet      []byte
 	dest        io.Writer
 	arrivalTime time.Time
 }
 
-// NewWAN joins houses by their addresses. One read of a house is one packet, and so is one write.
+// NewWAN connects the given houses, which are keyed by IP address. Each Read from a house must
+// return one packet, and each Write to a house delivers one packet.
 func NewWAN(houses map[netip.Addr]io.ReadWriter) *WAN {
 	return &WAN{houses: houses, blackholed: map[netip.Addr]bool{}, bytesSent: map[[2]netip.Addr]int64{}}
 }
 
-// Run carries packets until every house has failed a read. When ctx ends, those on their way are lost.
+// Run forwards packets until a read has failed for every house. When ctx is cancelled, packets in
+// flight are dropped.
 func (l *WAN) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	for from := range l.houses {
@@ -51,32 +54,35 @@ func (l *WAN) Run(ctx context.Context) {
 	wg.Wait()
 }
 
-// SetBlackholed drops all that a house sends or is sent, or lets it pass again.
+// SetBlackholed sets whether all packets from and to a house are dropped.
 func (l *WAN) SetBlackholed(house netip.Addr, blackholed bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.blackholed[house] = blackholed
 }
 
-// SetUnthrottled takes rate and delay away, or gives them back: for what only prepares a measurement.
+// SetUnthrottled sets whether packets bypass the rate limit and the delay. It speeds up the steps
+// that only prepare a measurement.
 func (l *WAN) SetUnthrottled(unthrottled bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.unthrottled = unthrottled
 }
 
-// BytesSent is how many bytes one house has sent to another, with their IP headers and with those that were dropped.
+// BytesSent returns the number of bytes that one house has sent to another. The count includes IP
+// headers and dropped packets.
 func (l *WAN) BytesSent(from, to netip.Addr) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.bytesSent[[2]netip.Addr{from, to}]
 }
 
-// runRouter is the router of a house.
+// runRouter acts as the router of a house. It reads the house's packets and schedules their
+// arrival.
 func (l *WAN) runRouter(from netip.Addr, inFlight chan<- inFlightPacket) {
 	defer close(inFlight)
 	buf := make([]byte, 1<<16)
-	var busyUntil time.Time // from when on the uplink has sent all that waits
+	var busyUntil time.Time // when the uplink will have sent all queued packets
 	for {
 		n, err := l.houses[from].Read(buf)
 		if err != nil {
@@ -95,9 +101,10 @@ func (l *WAN) runRouter(from netip.Addr, inFlight chan<- inFlightPacket) {
 	}
 }
 
-// routePacket counts a packet and returns the house that gets it, nil for none.
+// routePacket counts a packet and returns its destination house, or nil if the packet is to be
+// dropped.
 func (l *WAN) routePacket(from netip.Addr, packet []byte) (house io.Writer, unthrottled bool) {
-	if len(packet) < 20 || packet[0]>>4 != 4 { // RFC 791
+	if len(packet) < 20 || packet[0]>>4 != 4 { // not an IPv4 header (RFC 791)
 		return nil, false
 	}
 	to := netip.AddrFrom4([4]byte(packet[16:20]))
@@ -110,11 +117,12 @@ func (l *WAN) routePacket(from netip.Addr, packet []byte) (house io.Writer, unth
 	return l.houses[to], l.unthrottled
 }
 
+// deliverPackets writes each packet to its destination at its arrival time.
 func deliverPackets(ctx context.Context, inFlight <-chan inFlightPacket) {
 	for f := range inFlight {
 		if ctx.Err() == nil {
 			time.Sleep(time.Until(f.arrivalTime))
-			f.dest.Write(f.packet) // what does not fit is lost, as on any line
+			f.dest.Write(f.packet) // a packet that does not fit is lost, as on a real network
 		}
 	}
 }

@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// Rule: the line has the delay, the rate and the queue that the figures name, and a silent house hears nothing.
+// TestWAN_AppliesDelayRateAndQueueLimit checks that the simulated network has the documented delay,
+// rate and queue length, and that a blackholed house receives nothing.
 func TestWAN_AppliesDelayRateAndQueueLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := netip.MustParseAddr("8.1.0.1"), netip.MustParseAddr("8.1.0.2")
@@ -19,7 +20,7 @@ func TestWAN_AppliesDelayRateAndQueueLimit(t *testing.T) {
 		defer atB.Close()
 		wan := NewWAN(map[netip.Addr]io.ReadWriter{a: wanA, b: wanB})
 		go wan.Run(t.Context())
-		packet := make([]byte, 1000) // 0.2 ms of the uplink
+		packet := make([]byte, 1000) // takes 0.2 ms on the uplink
 		packet[0] = 0x45
 		copy(packet[16:], b.AsSlice())
 		burst := func(n int) (arrived int, last time.Duration) {

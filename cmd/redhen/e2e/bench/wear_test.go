@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// TestWear_DiskBytesPerDay: what the cards of three houses take at one small write a second; the figure is that of the busiest.
+// TestWear_DiskBytesPerDay measures how many bytes three houses write to their disks at one small
+// write per second. It reports the busiest disk.
 func TestWear_DiskBytesPerDay(t *testing.T) {
 	requireTools(t, "mkfs.ext4")
 	t.Parallel()

@@ -13,10 +13,11 @@ import (
 	"redhen/provision/testtier"
 )
 
-// TestAlbum_SharedAcrossTwoHouses: Anna shows Ben some photos, both give a heart and comment, and her house burns.
+// TestAlbum_SharedAcrossTwoHouses has Anna share photos with Ben in an album. Both like a photo and
+// comment on it, and then Anna's house is lost.
 func TestAlbum_SharedAcrossTwoHouses(t *testing.T) { runAlbumScenario(t, false) }
 
-// TestAlbum_WorksWithoutJavaScript is the same story in browsers that run no script.
+// TestAlbum_WorksWithoutJavaScript runs the album scenario in browsers without JavaScript.
 func TestAlbum_WorksWithoutJavaScript(t *testing.T) { runAlbumScenario(t, true) }
 
 func BenchmarkAlbum(b *testing.B) { runAlbumScenario(b, false) }
@@ -84,7 +85,8 @@ func runAlbumScenario(t testing.TB, noJS bool) {
 	ben.waitForJSCondition("the comments close", `!document.querySelector(".talk[open]")`)
 }
 
-// shareAlbumWith makes an album of the newest photo for a friend, who is looking at their albums.
+// shareAlbumWith creates an album with the newest photo and shares it with a friend who has the
+// albums page open.
 func (p *phoneBrowser) shareAlbumWith(friend *phoneBrowser) {
 	p.t.Helper()
 	if p.noJS {
@@ -110,7 +112,8 @@ func (p *phoneBrowser) shareAlbumWith(friend *phoneBrowser) {
 	p.waitForText("is made", "1 photo")
 }
 
-// checkPhotoMenuReachable opens the menu of a photo, sees that a finger hits each of its entries, and closes it.
+// checkPhotoMenuReachable opens the menu of a photo, checks that no other element covers any of its
+// entries, and closes the menu.
 func (p *phoneBrowser) checkPhotoMenuReachable() {
 	p.t.Helper()
 	p.tap("More about this photo")
@@ -131,7 +134,8 @@ func (p *phoneBrowser) openFirstPhoto() {
 	p.navigate(evalJS[string](p, `document.querySelector(".shots a").href`))
 }
 
-// likeAndComment gives the first photo of the page a heart and a comment.
+// likeAndComment likes the first photo on the page and comments on it. commentsLabel is the text of
+// the control that opens the comments.
 func (p *phoneBrowser) likeAndComment(commentsLabel, text string) {
 	p.t.Helper()
 	p.openFirstPhoto()
@@ -143,7 +147,7 @@ func (p *phoneBrowser) likeAndComment(commentsLabel, text string) {
 	p.waitForText(text)
 }
 
-// writeDemoPhotos writes the first photos of the demo.
+// writeDemoPhotos writes the first n photos of the demo album to files and returns their paths.
 func writeDemoPhotos(t testing.TB, n int) (paths []string) {
 	dir := t.TempDir()
 	for _, p := range poster.SampleAlbum(time.Now())[:n] {
@@ -155,14 +159,15 @@ func writeDemoPhotos(t testing.TB, n int) (paths []string) {
 	return paths
 }
 
-// setUpTwoHouseCircle has Anna and Ben make a circle on their phones; plain ones run no script.
+// setUpTwoHouseCircle has Anna and Ben set up a circle of two houses on their phones. If noJS is
+// true, their browsers run no JavaScript.
 func setUpTwoHouseCircle(t testing.TB, noJS bool) (anna, ben *phoneBrowser, mill, oak *testBox) {
 	dir := t.TempDir()
 	mill, oak = newTestBox(t, dir, "mill"), newTestBox(t, dir, "oak")
 	anna, ben = newPhoneBrowser(t, "Anna", mill.HTTPAddr), newPhoneBrowser(t, "Ben", oak.HTTPAddr)
 	for _, p := range []*phoneBrowser{anna, ben} {
 		for page := range strings.FieldsSeq("hello claim home-alone invite-box ticket join joining ticket-asked joined home login") {
-			p.checkedPages[page] = true // the first hour does
+			p.checkedPages[page] = true // the first-hour scenario checks these pages
 		}
 		if noJS {
 			p.disableJavaScript()

@@ -4,7 +4,8 @@ package browser
 
 import "testing"
 
-// TestAlertSettings_ConfigureMailAndMetrics: Anna finds the page, gives her address, reads why a mailbox does not work, and gets a password for the figures.
+// TestAlertSettings_ConfigureMailAndMetrics has Anna open the alert settings and enter her email
+// address. She then reads why a mail server does not work, and creates a password for the metrics.
 func TestAlertSettings_ConfigureMailAndMetrics(t *testing.T) {
 	mill, p := newTestBox(t, t.TempDir(), "mill"), newPhoneBrowser(t, "Anna", "")
 	p.createCircle(mill)

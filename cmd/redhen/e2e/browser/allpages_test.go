@@ -18,7 +18,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// checkAllKeeperPages looks at every page that a keeper has, at a circle with files in it.
+// checkAllKeeperPages checks every page that a keeper can open, in a circle that contains files.
 func (p *phoneBrowser) checkAllKeeperPages(at *testBox) {
 	p.t.Helper()
 	base := at.URL()
@@ -87,10 +87,10 @@ func (p *phoneBrowser) checkAllKeeperPages(at *testBox) {
 	p.visitAndCheckPage(base, "reset", strings.TrimPrefix(link, base), "Choose a new password")
 }
 
-// checkDropUpload uploads a file that is dropped onto the page.
+// checkDropUpload uploads a file by dropping it onto the page.
 func (p *phoneBrowser) checkDropUpload(base string) {
 	p.t.Helper()
-	if p.noJS { // then it is chosen
+	if p.noJS { // dropping needs JavaScript
 		return
 	}
 	p.navigate(base + "/files")
@@ -101,8 +101,8 @@ func (p *phoneBrowser) checkDropUpload(base string) {
 	p.checkUploadSurvivesNavigation(base)
 }
 
-// checkUploadSurvivesNavigation goes to another page while photos are on their way, which all have one name: they
-// go on by themselves.
+// checkUploadSurvivesNavigation navigates to another page while photos are being uploaded, and
+// checks that the uploads continue. All of the photos have the same file name.
 func (p *phoneBrowser) checkUploadSurvivesNavigation(base string) {
 	p.t.Helper()
 	var photos []string
@@ -126,15 +126,17 @@ func (p *phoneBrowser) checkUploadSurvivesNavigation(base string) {
 	p.waitForText("3 files are here.", "image.jpg", "image (2).jpg", "image (3).jpg")
 }
 
-// throttleUpload gives the phone a line that carries so many bytes a second to the box; -1: any number.
+// throttleUpload limits the upload rate of the browser, in bytes per second. A rate of -1 removes
+// the limit.
 func (p *phoneBrowser) throttleUpload(rate float64) {
 	p.t.Helper()
 	callCDP(p, "line", network.EmulateNetworkConditionsByRule, network.EmulateNetworkConditionsByRuleParams{
 		MatchedNetworkConditions: []*network.Conditions{{DownloadThroughput: -1, UploadThroughput: rate}}})
 }
 
-// navigateDuringUpload goes to one of the main pages. Where the phone is so slow that it asks whether to
-// lose what is on its way, a person says no, and tries again.
+// navigateDuringUpload navigates to one of the main pages. On a slow phone, the page may ask
+// whether to discard the uploads in progress. The helper then declines, as a user would, and tries
+// again.
 func (p *phoneBrowser) navigateDuringUpload(path string) {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.ctx, pageTimeout)
@@ -151,7 +153,7 @@ func (p *phoneBrowser) navigateDuringUpload(path string) {
 	go func() {
 		for {
 			select {
-			case <-dialogOpened: // a page says nothing else meanwhile
+			case <-dialogOpened: // the page is unresponsive while the dialog is open
 				chromedp.Call(ctx, page.HandleJavaScriptDialog, page.HandleJavaScriptDialogParams{})
 				chromedp.Run(ctx, tap)
 			case <-ctx.Done():
@@ -160,16 +162,16 @@ func (p *phoneBrowser) navigateDuringUpload(path string) {
 		}
 	}()
 	chromedp.Run(ctx, tap)
-	for at := ""; at != path; time.Sleep(100 * time.Millisecond) { // a real browser
+	for at := ""; at != path; time.Sleep(100 * time.Millisecond) { // polls a real browser
 		if ctx.Err() != nil {
 			p.failWithPage("waits to be at " + path)
 		}
-		at, _ = chromedp.Run(ctx, chromedp.Evaluate[string]("location.pathname")) // none between two pages
+		at, _ = chromedp.Run(ctx, chromedp.Evaluate[string]("location.pathname")) // empty during a navigation
 	}
 }
 
-// checkWebDAVConsistency: what a program stores through WebDAV is on the page at once, and what the
-// page does is there for the program.
+// checkWebDAVConsistency checks that a file stored over WebDAV appears on the page at once, and
+// that WebDAV clients see changes that were made on the page.
 func (p *phoneBrowser) checkWebDAVConsistency(at *testBox) {
 	p.t.Helper()
 	dav := func(method, path string) int {
@@ -197,8 +199,8 @@ func (p *phoneBrowser) checkWebDAVConsistency(at *testBox) {
 	}
 }
 
-// checkKeyboardNavigation: the page can be used without touching it. The first key leads past the
-// navigation, and whatever has the focus shows it.
+// checkKeyboardNavigation checks that the page can be used with the keyboard alone. The first Tab
+// must reach the link that skips the navigation, and the focus must always be visible.
 func (p *phoneBrowser) checkKeyboardNavigation(base string) {
 	p.t.Helper()
 	p.navigate(base + "/files")
@@ -217,7 +219,7 @@ func (p *phoneBrowser) checkKeyboardNavigation(base string) {
 	}
 }
 
-// visitAndCheckPage opens a page and looks at it.
+// visitAndCheckPage opens a page, waits for the last of the wanted texts, and checks the page.
 func (p *phoneBrowser) visitAndCheckPage(base, name, path string, wants ...string) {
 	p.t.Helper()
 	p.navigate(base + path)
@@ -225,14 +227,14 @@ func (p *phoneBrowser) visitAndCheckPage(base, name, path string, wants ...strin
 	p.checkPage(name)
 }
 
-// uploadTextFile uploads a small text.
+// uploadTextFile uploads a small text file and waits until two houses store it.
 func (p *phoneBrowser) uploadTextFile(name, text string) {
 	p.t.Helper()
 	p.uploadFiles([]string{writeTextFile(p.t, name, text)})
 	p.waitForText("“"+name+"” is here.", "Kept in 2 houses.")
 }
 
-// logInByQRCode logs in on a second phone by the code that the first one shows.
+// logInByQRCode logs in on a second phone with the QR code that the first phone shows.
 func (p *phoneBrowser) logInByQRCode(at *testBox, other *phoneBrowser) {
 	p.t.Helper()
 	p.navigate(at.URL() + "/me")
@@ -248,7 +250,7 @@ func (p *phoneBrowser) logInByQRCode(at *testBox, other *phoneBrowser) {
 	other.waitForText("Is everything safe?")
 }
 
-// createAndRevokeGift makes a box for a friend, and takes it back.
+// createAndRevokeGift prepares a gift box for a friend, and then revokes the gift.
 func (p *phoneBrowser) createAndRevokeGift(base string) {
 	p.t.Helper()
 	p.visitAndCheckPage(base, "gift", "/invite/gift", "Whom is it for?")
@@ -259,7 +261,7 @@ func (p *phoneBrowser) createAndRevokeGift(base string) {
 	giftURL := evalJS[string](p, "location.href")
 	p.navigate(giftURL + "/card")
 	p.waitForText("A box for Quay Cottage")
-	p.saveScreenshot("gift-card") // a page for paper runs no script, not that of axe either
+	p.saveScreenshot("gift-card") // a print page allows no scripts, so axe-core cannot run
 	p.checkPrintLayout("gift-card-paper", 1)
 	p.navigate(giftURL)
 	p.waitForText("Take the gift back")
@@ -267,7 +269,7 @@ func (p *phoneBrowser) createAndRevokeGift(base string) {
 	p.waitForText("The invite is taken back.")
 }
 
-// writeTextFile makes a file to be sent.
+// writeTextFile writes a temporary file to upload and returns its path.
 func writeTextFile(t testing.TB, name, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), name)

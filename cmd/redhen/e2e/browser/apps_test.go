@@ -14,10 +14,11 @@ import (
 	"redhen/provision/testtier"
 )
 
-// checkConnectPages gives a password to a computer, a code to a phone, and a yes to an app.
+// checkConnectPages tests the pages that connect apps. It creates an app password for a computer,
+// shows a login QR code for a phone, and approves an app's login request.
 func (p *phoneBrowser) checkConnectPages(base string) {
 	p.t.Helper()
-	if testtier.Night { // they are made of the same parts as those below
+	if testtier.Night { // these pages use the same components as those below
 		p.visitAndCheckPage(base, "connect-computer", "/connect/computer", "Your files on your computer")
 		p.visitAndCheckPage(base, "connect-folder", "/connect/folder", "A folder without an app")
 	}
@@ -38,6 +39,8 @@ func (p *phoneBrowser) checkConnectPages(base string) {
 	p.approveAppLogin(base)
 }
 
+// approveAppLogin starts Nextcloud's login flow v2 as an app would, and approves the request in the
+// browser.
 func (p *phoneBrowser) approveAppLogin(base string) {
 	p.t.Helper()
 	var flow struct {
@@ -55,6 +58,7 @@ func (p *phoneBrowser) approveAppLogin(base string) {
 	}
 }
 
+// postAsApp sends a POST request as a phone app would, and decodes the JSON response.
 func (p *phoneBrowser) postAsApp(address string, response any) {
 	p.t.Helper()
 	r, err := http.NewRequestWithContext(p.t.Context(), http.MethodPost, address, nil)
@@ -72,7 +76,7 @@ func (p *phoneBrowser) postAsApp(address string, response any) {
 	}
 }
 
-// uploadAsApp sends a file as the app on a phone does.
+// uploadAsApp uploads a file as the Nextcloud app on a phone does.
 func (p *phoneBrowser) uploadAsApp(address, login, password string) {
 	p.t.Helper()
 	r, err := http.NewRequestWithContext(p.t.Context(), http.MethodPut, address, strings.NewReader("hens"))
@@ -90,7 +94,7 @@ func (p *phoneBrowser) uploadAsApp(address, login, password string) {
 	}
 }
 
-// importCalendarAndContact brings in a calendar and a contact, and looks at both.
+// importCalendarAndContact imports a calendar and a contact, and checks the pages that show them.
 func (p *phoneBrowser) importCalendarAndContact(base string) {
 	p.t.Helper()
 	today := time.Now().Format("20060102")

@@ -21,22 +21,23 @@ import (
 	"redhen/provision/qr"
 )
 
-// pageTimeout is how long a page may take to show what is waited for: machines that
-// run all tests at once are slow.
+// pageTimeout is how long a test waits for a page to show something. It is generous because
+// machines that run all tests at once are slow.
 const pageTimeout = 2 * time.Minute
 
-// phoneBrowser is one person's phone: a browser with cookies of its own.
+// phoneBrowser is the browser on one user's phone. It has its own cookies.
 type phoneBrowser struct {
 	t            testing.TB
 	ctx          context.Context
 	name         string
 	noJS         bool
-	checkedPages map[string]bool // pages that were looked at
+	checkedPages map[string]bool // names of the pages that checkPage has already checked
 	desktop      bool
 }
 
-// newPhoneBrowser puts a phone of 390×844 into somebody's hand: a Chromium of its own. home is
-// the address to which every name leads, as redhen.local does in a house; empty for none.
+// newPhoneBrowser starts a separate Chromium that emulates a 390×844 phone. Every host name
+// resolves to the address boxAddr, as redhen.local does in a house. If boxAddr is empty, no name
+// resolves.
 func newPhoneBrowser(t testing.TB, name, boxAddr string) *phoneBrowser {
 	t.Helper()
 	rules := "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"
@@ -49,12 +50,12 @@ func newPhoneBrowser(t testing.TB, name, boxAddr string) *phoneBrowser {
 	return p
 }
 
-// throttleCPU gives the phone the processor of an old one.
+// throttleCPU slows the CPU down to that of an old phone.
 func (p *phoneBrowser) throttleCPU() {
 	callCDP(p, "slow processor", emulation.SetCPUThrottlingRate, emulation.SetCPUThrottlingRateParams{Rate: 4})
 }
 
-// disableJavaScript switches the scripts of pages off.
+// disableJavaScript turns off the scripts of all pages.
 func (p *phoneBrowser) disableJavaScript() {
 	p.noJS = true
 	p.setScriptsEnabled(false)
@@ -65,7 +66,7 @@ func (p *phoneBrowser) setScriptsEnabled(on bool) {
 	callCDP(p, "scripts", emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: !on})
 }
 
-// setDesktopMode makes the screen that of a desktop, or of a phone.
+// setDesktopMode switches the viewport to desktop size, or back to phone size.
 func (p *phoneBrowser) setDesktopMode(desktop bool) {
 	p.t.Helper()
 	p.desktop = desktop
@@ -74,7 +75,8 @@ func (p *phoneBrowser) setDesktopMode(desktop bool) {
 
 func viewportHeight(desktop bool) int64 { return map[bool]int64{true: 800, false: 844}[desktop] }
 
-// setViewport gives the screen a height; pictures of whole pages need a high one.
+// setViewport sets a desktop or phone viewport with the given height. A screenshot of an entire
+// page needs a tall viewport.
 func (p *phoneBrowser) setViewport(desktop bool, height int64) {
 	p.t.Helper()
 	if desktop {
@@ -84,7 +86,7 @@ func (p *phoneBrowser) setViewport(desktop bool, height int64) {
 	p.runActions("screen", chromedp.EmulateViewport(390, height, chromedp.EmulateScale(2), chromedp.EmulateMobile, chromedp.EmulateTouch, chromedp.EmulatePortrait))
 }
 
-// setDarkMode chooses the colours.
+// setDarkMode selects the dark or the light colour scheme, and requests reduced motion.
 func (p *phoneBrowser) setDarkMode(on bool) {
 	p.t.Helper()
 	scheme := map[bool]string{true: "dark", false: "light"}[on]
@@ -92,7 +94,7 @@ func (p *phoneBrowser) setDarkMode(on bool) {
 		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}, {Name: "prefers-reduced-motion", Value: "reduce"}}})
 }
 
-// runActions carries steps out, and keeps a picture when one does not succeed.
+// runActions runs the steps in order. If a step fails, it saves a screenshot and ends the test.
 func (p *phoneBrowser) runActions(what string, steps ...chromedp.Action[chromedp.Void]) {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.ctx, pageTimeout)
@@ -102,7 +104,7 @@ func (p *phoneBrowser) runActions(what string, steps ...chromedp.Action[chromedp
 	}
 }
 
-// failWithPage ends the test with what the page shows.
+// failWithPage saves a screenshot and ends the test with the URL and text of the page.
 func (p *phoneBrowser) failWithPage(what string) {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.ctx, pageTimeout)
@@ -114,7 +116,7 @@ func (p *phoneBrowser) failWithPage(what string) {
 	p.t.Fatalf("%s's phone: %s\nthe page ends:\n%s", p.name, what, boxproc.LastLines(text, 25))
 }
 
-// writeScreenshotFile writes a picture to out/screens.
+// writeScreenshotFile writes a PNG image to out/screens.
 func (p *phoneBrowser) writeScreenshotFile(name string, png []byte) {
 	p.t.Helper()
 	if err := os.MkdirAll(screenshotDir, 0o755); err != nil {
@@ -130,43 +132,43 @@ func (p *phoneBrowser) navigate(url string) {
 	p.runActions("open "+url, chromedp.Navigate(url))
 }
 
-// fillFields types into the fields of these names, given as pairs of name and text.
+// fillFields types into form fields. The arguments are pairs of a field name and a text.
 func (p *phoneBrowser) fillFields(pairs ...string) {
 	p.t.Helper()
 	for i := 0; i+1 < len(pairs); i += 2 {
 		field := "main [name=" + strconv.Quote(pairs[i]) + "]"
 		p.runActions("fill in "+pairs[i], chromedp.Focus(field, chromedp.NodeVisible))
-		evalJS[bool](p, "document.activeElement.select(), true") // what is typed takes its place
+		evalJS[bool](p, "document.activeElement.select(), true") // typing replaces the selected text
 		p.runActions("fill in "+pairs[i], chromedp.SendKeys(field, pairs[i+1]))
 	}
 }
 
-// tap touches the link or button with this text; it need not be in sight.
+// tap taps the link or button with the given text. It scrolls the element into view first.
 func (p *phoneBrowser) tap(text string) {
 	p.t.Helper()
 	quoted := strconv.Quote(text)
 	path := "//main//*[self::a or self::button or self::summary or self::label][contains(normalize-space(.), " + quoted + ") or contains(@aria-label, " + quoted + ")]"
 	p.runActions("find “"+text+"”", chromedp.ScrollIntoView(path, chromedp.NodeVisible))
-	// A person moves what they tap out from under the bar at the bottom.
+	// Centre the element, as a user would, so that the bottom bar does not cover it.
 	evalJS[bool](p, "document.evaluate("+strconv.Quote(path)+", document, null, 9).singleNodeValue?.scrollIntoView({block: 'center', behavior: 'instant'}), true")
 	p.runActions("tap “"+text+"”", chromedp.Click(path, chromedp.NodeVisible))
 }
 
-// pageText is what the page shows.
+// pageText returns the visible text of the page.
 func (p *phoneBrowser) pageText() string {
 	ctx, cancel := context.WithTimeout(p.ctx, pageTimeout)
 	defer cancel()
 	text, err := chromedp.Run(ctx, chromedp.Evaluate[string]("document.body ? document.body.innerText : ''"))
 	if err != nil {
-		return "" // between two pages
+		return "" // a navigation is in progress
 	}
 	return text
 }
 
-// hasText tells whether the page shows a text now.
+// hasText reports whether the page currently contains the text.
 func (p *phoneBrowser) hasText(text string) bool { return strings.Contains(p.pageText(), text) }
 
-// waitForText waits until the page shows all of these texts.
+// waitForText waits until the page contains all of the given texts.
 func (p *phoneBrowser) waitForText(wants ...string) {
 	p.t.Helper()
 	lastRefresh := time.Now()
@@ -183,7 +185,8 @@ func (p *phoneBrowser) waitForText(wants ...string) {
 		if time.Now().After(deadline) {
 			p.failWithPage(fmt.Sprintf("waits for %q", missing))
 		}
-		// A person looks again when they heard from their friend, not while a page is on its way.
+		// Without JavaScript, the user taps "Look again" after hearing from their friend. The delay
+		// keeps the test from tapping while a page is still loading.
 		if p.noJS && time.Since(lastRefresh) > 2*time.Second && strings.Contains(text, "Look again") {
 			p.tap("Look again")
 			lastRefresh = time.Now()
@@ -191,7 +194,7 @@ func (p *phoneBrowser) waitForText(wants ...string) {
 	}
 }
 
-// evalJS evaluates an expression in the page.
+// evalJS evaluates a JavaScript expression in the page and returns its value.
 func evalJS[T any](p *phoneBrowser, expression string) T {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.ctx, pageTimeout)
@@ -203,7 +206,7 @@ func evalJS[T any](p *phoneBrowser, expression string) T {
 	return v
 }
 
-// scanQRCode decodes the QR code that the screen shows, from a picture of the screen.
+// scanQRCode takes a screenshot and decodes the QR code in it.
 func (p *phoneBrowser) scanQRCode() string {
 	p.t.Helper()
 	p.runActions("look at the code", chromedp.ScrollIntoView("figure.qr"))

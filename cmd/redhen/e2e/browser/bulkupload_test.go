@@ -11,8 +11,10 @@ import (
 	"time"
 )
 
-// TestUpload_ManySmallFilesArriveOnce: a folder of 2,000 small files and a large one arrives over a line that breaks, and
-// while people look at another page. Each is here once, and the page knows that all are new. Who stops is told so.
+// TestUpload_ManySmallFilesArriveOnce uploads a folder with 2,000 small files and one large file.
+// The connection breaks once, and the user switches to another page during the upload. Each file
+// must arrive exactly once, and the page must report all of them as new. A user who stops an upload
+// is told that the rest was not sent.
 func TestUpload_ManySmallFilesArriveOnce(t *testing.T) {
 	box := newTestBox(t, t.TempDir(), "mill")
 	p := newPhoneBrowser(t, "Anna", "")

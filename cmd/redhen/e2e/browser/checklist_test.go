@@ -4,7 +4,9 @@ package browser
 
 import "strings"
 
-// completeChecklist goes from the eggs that are left to the card for the fridge. The person has photos, and no box.
+// completeChecklist completes the onboarding checklist on the home page, whose steps are shown as
+// eggs. It then opens the printable emergency card that is offered at the end. The user must have
+// photos and must not own a box.
 func (p *phoneBrowser) completeChecklist(at *testBox) {
 	p.t.Helper()
 	p.navigate(at.URL() + "/")
@@ -33,7 +35,8 @@ func (p *phoneBrowser) completeChecklist(at *testBox) {
 	}
 }
 
-// checkLiveUpdateKeepsFocus has a file arrive while Home is open: it is shown, and photos and focus are left alone.
+// checkLiveUpdateKeepsFocus uploads a file while the home page is open. The page must show the file
+// without recreating the photo elements or moving the focus.
 func (p *phoneBrowser) checkLiveUpdateKeepsFocus() {
 	p.t.Helper()
 	if p.noJS {

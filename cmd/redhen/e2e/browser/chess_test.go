@@ -13,8 +13,9 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// TestWebxdc_ChessSurvivesHouseLoss: Anna and Ben play an app that was made for messengers, each at the IP address of their own
-// box. Her house burns, and his move is kept all the same.
+// TestWebxdc_ChessSurvivesHouseLoss has Anna and Ben play chess in a webxdc app that was written
+// for messengers. Each uses the IP address of their own box. Anna's house is lost, and Ben's next
+// move is still stored.
 func TestWebxdc_ChessSurvivesHouseLoss(t *testing.T) {
 	mill, oak, anna, ben := setUpTwoLoggedInKeepers(t)
 	if _, err := boxproc.RunCommand(t.Context(), os.Getenv(boxproc.ProgramEnvVar), mill.StateDir, "", "site", "chess", "--from", "../../demo/xdc/chess.xdc", "--as", "anna"); err != nil {
@@ -49,13 +50,14 @@ func TestWebxdc_ChessSurvivesHouseLoss(t *testing.T) {
 	anna.waitForNotice("No house answers")
 }
 
-// setUpTwoLoggedInKeepers returns a circle of two houses, and their keepers, who are logged in at their own.
+// setUpTwoLoggedInKeepers returns a circle of two houses and their keepers, each logged in at their
+// own house.
 func setUpTwoLoggedInKeepers(t testing.TB) (mill, oak *testBox, anna, ben *phoneBrowser) {
 	dir := t.TempDir()
 	mill, oak = newTestBox(t, dir, "mill"), newTestBox(t, dir, "oak")
 	anna, ben = newPhoneBrowser(t, "Anna", mill.HTTPAddr), newPhoneBrowser(t, "Ben", oak.HTTPAddr)
 	for _, page := range []string{"hello", "claim", "home-alone", "invite-box", "ticket", "join", "joining", "ticket-asked", "joined", "home", "login"} {
-		anna.checkedPages[page], ben.checkedPages[page] = true, true // the first hour does
+		anna.checkedPages[page], ben.checkedPages[page] = true, true // the first-hour scenario checks these pages
 	}
 	anna.createCircle(mill)
 	anna.pairWithFriend(ben, oak)
@@ -69,7 +71,7 @@ func (p *phoneBrowser) waitForPiece(piece, square string) {
 	p.waitForJSValue(fmt.Sprintf(`!$(":animated").length && $(".square-%s img:visible").attr("data-piece")`, square), piece)
 }
 
-// movePiece drags a piece with a finger, and waits until somebody sees it there.
+// movePiece drags a chess piece by touch, and waits until the watcher sees it on the target square.
 func (p *phoneBrowser) movePiece(piece, from, to string, watcher *phoneBrowser) {
 	p.t.Helper()
 	p.waitForPiece(piece, from)

@@ -7,8 +7,9 @@ import (
 	"testing"
 )
 
-// TestCircleMerge_RenamesDuplicatesAndKeepsFiles: Anna and her friend have each begun a circle, with the same names for themselves and
-// their houses. The friend opens Anna's invite at her own box, and stays logged in through all of it. Then her house burns.
+// TestCircleMerge_RenamesDuplicatesAndKeepsFiles merges the circles of Anna and her friend, who
+// have chosen the same login name and the same house name. The friend opens Anna's invitation on
+// her own box and stays logged in throughout the merge. Then the friend's house is lost.
 func TestCircleMerge_RenamesDuplicatesAndKeepsFiles(t *testing.T) {
 	dir := t.TempDir()
 	mill, pond := newTestBox(t, dir, "mill"), newTestBox(t, dir, "pond")
@@ -51,7 +52,7 @@ func TestCircleMerge_RenamesDuplicatesAndKeepsFiles(t *testing.T) {
 	friend.checkPage("marry-home")
 
 	pond.destroy(t)
-	friend.logIn(mill, "anna", claraPassword) // by the name of before
+	friend.logIn(mill, "anna", claraPassword) // with her login name from before the merge
 	friend.navigate(mill.URL() + "/files")
 	friend.waitForText("p01.jpg", "p03.jpg")
 }

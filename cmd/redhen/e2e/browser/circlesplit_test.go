@@ -4,7 +4,8 @@ package browser
 
 import "testing"
 
-// setUpTwoHousesWithFiles are Anna's and Ben's, each with a phone that is logged in there and a picture kept in both.
+// setUpTwoHousesWithFiles sets up a circle of two houses. Anna and Ben are each logged in at their
+// own house, and Ben's pictures are stored in both houses.
 func setUpTwoHousesWithFiles(t testing.TB) (anna, ben *phoneBrowser, mill, oak *testBox) {
 	anna, ben, mill, oak = setUpTwoHouseCircle(t, false)
 	ben.logIn(oak, "ben", benPassword)
@@ -15,7 +16,7 @@ func setUpTwoHousesWithFiles(t testing.TB) (anna, ben *phoneBrowser, mill, oak *
 	return anna, ben, mill, oak
 }
 
-// startOwnCircle begins a circle of its own at a box that is out.
+// startOwnCircle starts a new circle on a box that is no longer part of its old one.
 func (p *phoneBrowser) startOwnCircle(at *testBox, password string) {
 	p.t.Helper()
 	p.tap("Go on as a circle of our own")
@@ -30,7 +31,8 @@ func (p *phoneBrowser) startOwnCircle(at *testBox, password string) {
 	p.waitForText("” is here.")
 }
 
-// TestCircleSplit_UsersChooseASide: Ben goes his own way, with his files, and each side asks its people which one they want.
+// TestCircleSplit_UsersChooseASide has Ben split off from the circle with his files. Each side then
+// asks its users which side they want to stay on.
 func TestCircleSplit_UsersChooseASide(t *testing.T) {
 	anna, ben, mill, oak := setUpTwoHousesWithFiles(t)
 	ben.navigate(oak.URL() + "/circle")
@@ -66,7 +68,8 @@ func TestCircleSplit_UsersChooseASide(t *testing.T) {
 	anna.waitForText("You stay on both sides.")
 }
 
-// TestRemovedBox_KeeperCanStillLogIn: Anna calls Ben's running box stolen, against the page's advice. He logs in at home all the same.
+// TestRemovedBox_KeeperCanStillLogIn has Anna report Ben's running box as stolen, against the
+// advice of the page. Ben can still log in at his own house.
 func TestRemovedBox_KeeperCanStillLogIn(t *testing.T) {
 	anna, ben, mill, oak := setUpTwoHousesWithFiles(t)
 	anna.navigate(mill.URL() + "/circle")

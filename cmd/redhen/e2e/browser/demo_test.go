@@ -19,8 +19,9 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// TestDemo_ServesSitesAtThreeHouses opens them at three houses, and keeps the README's picture as out/screens/demo-sites.png.
-// pngquant makes cmd/redhen/demo/sites.png of it.
+// TestDemo_ServesSitesAtThreeHouses opens the sites of the demo at three houses, and saves the
+// picture for the README as out/screens/demo-sites.png. The file cmd/redhen/demo/sites.png is that
+// picture, compressed with pngquant.
 func TestDemo_ServesSitesAtThreeHouses(t *testing.T) {
 	siteURLs := startDemo(t)
 	choir, chess := siteURLs["choir"], siteURLs["chess"]
@@ -34,7 +35,7 @@ func TestDemo_ServesSitesAtThreeHouses(t *testing.T) {
 	desktopShot := anna.screenshotDataURL()
 	for i, p := range []*phoneBrowser{anna, bela} {
 		p.setDesktopMode(false)
-		p.checkedPages["login"] = true // the first hour does
+		p.checkedPages["login"] = true // the first-hour scenario checks this page
 		p.logInAtURL(strings.TrimSuffix(chess[i+1], "/~chess/"), strings.ToLower(p.name), "robin likes eggs")
 		p.navigate(chess[i+1])
 		p.waitForText([]string{"Start Game", "is waiting for opponent"}[i])
@@ -55,13 +56,14 @@ func TestDemo_ServesSitesAtThreeHouses(t *testing.T) {
 	anna.saveScreenshot("demo-sites")
 }
 
+// sideBySideHTML is the format string of a page that shows three screenshots next to each other.
 const sideBySideHTML = `<body style="margin:0;height:620px;display:flex;gap:28px;align-items:center;justify-content:center;background:#ece6dc;color:#4a423c;font:16px system-ui">
 <style>figure{margin:0;text-align:center} img{display:block;height:520px;margin-bottom:14px;border:6px solid #2b2724;border-radius:22px}</style>
 <figure><img src="%s" style="border-radius:12px"><b>/~choir/</b> at Mill Lane</figure>
 <figure><img src="%s"><b>/~choir/</b> at Oak Street</figure>
 <figure><img src="%s"><b>/~chess/</b> at Elm Road</figure>`
 
-// screenshotDataURL returns what the screen shows, as the address of a picture.
+// screenshotDataURL returns a screenshot as a data URL.
 func (p *phoneBrowser) screenshotDataURL() string {
 	p.t.Helper()
 	evalJS[bool](p, waitForImagesJS)
@@ -72,7 +74,8 @@ func (p *phoneBrowser) screenshotDataURL() string {
 	return "data:image/png;base64," + base64.StdEncoding.EncodeToString(png)
 }
 
-// startDemo starts the demo as make does, and returns the addresses that it tells of each site.
+// startDemo starts the demo as the Makefile does. It returns the URLs that the demo prints, by site
+// name.
 func startDemo(t testing.TB) map[string][]string {
 	demo := exec.Command(os.Getenv(boxproc.ProgramEnvVar), "demo", "--app", "../../demo/xdc/chess.xdc")
 	demo.Stderr = os.Stderr
@@ -86,7 +89,7 @@ func startDemo(t testing.TB) map[string][]string {
 	t.Cleanup(func() {
 		demo.Process.Signal(os.Interrupt)
 		io.Copy(io.Discard, out)
-		demo.Wait() // however it ends
+		demo.Wait() // the exit status does not matter
 	})
 	siteURLs, urlPattern := map[string][]string{}, regexp.MustCompile(`http://\S+/~(\w+)/$`)
 	for lines := bufio.NewScanner(out); lines.Scan() && lines.Text() != "Ctrl-C ends all."; {

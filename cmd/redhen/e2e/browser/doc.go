@@ -1,5 +1,7 @@
-// Package browser has only tests: redhen as people meet it, in a real browser that
-// plays a phone, at boxes that are real processes. It keeps a picture of every page
-// in out/screens. The build tag e2e selects the main stories on one screen; adding night
-// selects all stories, on phone and desktop, light and dark.
+// Package browser contains only end-to-end tests. They use redhen as its users do: in a real
+// browser that emulates a phone, against boxes that are real processes. The tests save a screenshot
+// of every page in out/screens.
+//
+// The build tag e2e selects the main scenarios at one screen size. Adding the tag night selects all
+// scenarios, at phone and desktop size and in the light and dark colour schemes.
 package browser

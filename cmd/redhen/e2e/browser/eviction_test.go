@@ -13,8 +13,9 @@ import (
 	"redhen/appliance/health/status"
 )
 
-// TestEviction_KeepsLastCopyAfterHouseLoss: Anna and Ben untick Clara, and Dora's house burns. Clara loses nothing, and all are
-// told where her last copy stands. Emil, who wanted one copy only, loses it, and begins anew.
+// TestEviction_KeepsLastCopyAfterHouseLoss has Anna and Ben stop storing Clara's files, after which
+// Dora's house is lost. Clara loses nothing, and everyone is told where her last copy is. Emil, who
+// asked for only one copy, loses his files and resets his space.
 func TestEviction_KeepsLastCopyAfterHouseLoss(t *testing.T) {
 	mill, oak, hill := setUpCircleWithBoxlessUsers(t)
 	p := newPhoneBrowser(t, "somebody", "")
@@ -55,7 +56,7 @@ func TestEviction_KeepsLastCopyAfterHouseLoss(t *testing.T) {
 	p.resetLostSpace(oak)
 }
 
-// checkLastCopyWarnings looks at what Clara and Anna are told after the fire.
+// checkLastCopyWarnings checks the warnings that Clara and Anna see after the house is lost.
 func (p *phoneBrowser) checkLastCopyWarnings(mill, oak *testBox) {
 	mill.waitForSpaceStatus(p.t, "clara", func(s status.Space) bool { return s.AllEvicted && s.Known })
 	p.logIn(oak, "clara", claraPassword)
@@ -76,7 +77,8 @@ func (p *phoneBrowser) checkLastCopyWarnings(mill, oak *testBox) {
 	p.checkPage("going-circle")
 }
 
-// resetLostSpace has Emil wait for Ben's tick, which also saves Clara's files.
+// resetLostSpace has Emil reset his lost space. He must first wait for Ben to agree to store his
+// files. Ben agrees for Clara too, which saves her files.
 func (p *phoneBrowser) resetLostSpace(oak *testBox) {
 	p.logIn(oak, "emil", claraPassword)
 	p.waitForText("All yours is lost", "No house has your files any more")
@@ -96,7 +98,8 @@ func (p *phoneBrowser) resetLostSpace(oak *testBox) {
 	oak.waitForSpaceStatus(p.t, "clara", func(s status.Space) bool { return s.CompleteCopies == 2 && !s.AllEvicted })
 }
 
-// setUpCircleWithBoxlessUsers is a circle of three houses, with two people who have no box.
+// setUpCircleWithBoxlessUsers creates a circle of three houses, with two users, Clara and Emil, who
+// own no box.
 func setUpCircleWithBoxlessUsers(t testing.TB) (mill, oak, hill *testBox) {
 	dir, ctx := t.TempDir(), t.Context()
 	mill, oak, hill = newTestBox(t, dir, "mill"), newTestBox(t, dir, "oak"), newTestBox(t, dir, "hill")
@@ -119,7 +122,8 @@ func setUpCircleWithBoxlessUsers(t testing.TB) (mill, oak, hill *testBox) {
 	return mill, oak, hill
 }
 
-// waitForSpaceStatus waits until a box says something of the space of a name.
+// waitForSpaceStatus waits until the status that the box reports for the named space satisfies
+// cond.
 func (h *testBox) waitForSpaceStatus(t testing.TB, name string, cond func(status.Space) bool) {
 	t.Helper()
 	for deadline := time.Now().Add(pageTimeout); ; time.Sleep(300 * time.Millisecond) {
@@ -134,7 +138,8 @@ func (h *testBox) waitForSpaceStatus(t testing.TB, name string, cond func(status
 	}
 }
 
-// toggleHostedUsers ticks or unticks people under "My box".
+// toggleHostedUsers toggles the checkboxes on the "My box" page that select whose files the box
+// stores.
 func (p *phoneBrowser) toggleHostedUsers(at *testBox, users ...string) {
 	p.t.Helper()
 	p.navigate(at.URL() + "/box")
@@ -145,7 +150,7 @@ func (p *phoneBrowser) toggleHostedUsers(at *testBox, users ...string) {
 	p.waitForText("Your box does as you say")
 }
 
-// reloadUntilText opens a page again and again, until it has a text.
+// reloadUntilText reloads a page until it contains the text.
 func (p *phoneBrowser) reloadUntilText(url, text string) {
 	p.t.Helper()
 	for deadline := time.Now().Add(pageTimeout); !p.hasText(text) && time.Now().Before(deadline); time.Sleep(500 * time.Millisecond) {

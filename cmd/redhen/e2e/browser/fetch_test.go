@@ -12,12 +12,12 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// chooseFiles fills the field of files of a folder.
+// chooseFiles returns an action that selects files in the upload form of a folder.
 func chooseFiles(files []string) chromedp.Action[chromedp.Void] {
 	return chromedp.SetUploadFiles("form.upload input[type=file]", files, chromedp.NodeReady)
 }
 
-// fetchWithCookies gets an address with the cookies that the browser in ctx has.
+// fetchWithCookies downloads a URL with the cookies of the browser in ctx.
 func fetchWithCookies(ctx context.Context, url string) ([]byte, error) {
 	cookies, err := chromedp.Call(ctx, network.GetCookies, network.GetCookiesParams{URLs: []string{url}})
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestFirstHour_WorksWithoutJavaScript is the same story in browsers that run no script.
+// TestFirstHour_WorksWithoutJavaScript runs the first-hour scenario in browsers without JavaScript.
 func TestFirstHour_WorksWithoutJavaScript(t *testing.T) {
 	runFirstHourScenario(t, true)
 }

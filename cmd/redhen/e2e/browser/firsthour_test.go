@@ -24,14 +24,14 @@ import (
 	"redhen/provision/testtier"
 )
 
-// The people of the story, by the passwords that they choose.
+// The passwords that the test users choose.
 const (
 	annaPassword  = "brown hens at noon"
 	benPassword   = "an oak and a robin"
 	claraPassword = "seven warm eggs"
 )
 
-// testBox is a box in its house.
+// testBox is a box process that is the only box in its house.
 type testBox struct {
 	*boxproc.Box
 	stopped bool
@@ -55,7 +55,7 @@ func newTestBox(t testing.TB, dir, name string) *testBox {
 	return h
 }
 
-// destroy kills the box and wipes its disk.
+// destroy simulates a house fire. It kills the box and deletes its state directory.
 func (h *testBox) destroy(t testing.TB) {
 	t.Helper()
 	h.stopped = true
@@ -65,9 +65,9 @@ func (h *testBox) destroy(t testing.TB) {
 	}
 }
 
-// TestFirstHour_SetupSharingAndHouseLoss is the story of three people with phones: Anna begins a circle,
-// Ben joins it with a box of his own and opens her site, Clara is invited and has none. Ben's house
-// burns; Clara goes on at Anna's.
+// TestFirstHour_SetupSharingAndHouseLoss follows three users with phones. Anna creates a circle.
+// Ben joins it with his own box and opens Anna's site. Clara is invited and has no box. Then Ben's
+// house is lost, and Clara continues at Anna's house.
 func TestFirstHour_SetupSharingAndHouseLoss(t *testing.T) { runFirstHourScenario(t, false) }
 
 func runFirstHourScenario(t testing.TB, noJS bool) {
@@ -88,13 +88,13 @@ func runFirstHourScenario(t testing.TB, noJS bool) {
 	ben.logIn(oak, "ben", benPassword)
 	anna.createAndPublishSite(mill, ben, oak)
 	invitation := anna.inviteUser("Clara")
-	clara := ben // she is visiting, and takes his phone
+	clara := ben // Clara is visiting and uses Ben's phone
 	clara.clearCookies()
 	clara.acceptInvitation(invitation)
 	pictures := writeDistinctPhotos(t, 23)
 	clara.logInAndUpload(oak, pictures[:20])
 	clara.completeChecklist(oak)
-	anna.navigate(mill.URL() + "/circle") // her account is seconds old, and a box tells only of copies that it has seen
+	anna.navigate(mill.URL() + "/circle") // Clara's account is seconds old, and a box reports only copies it has seen
 	anna.waitForText("The files of Clara: complete in 2 houses")
 	ben.t.Log("Ben's house burns")
 	oak.destroy(t)
@@ -102,7 +102,7 @@ func runFirstHourScenario(t testing.TB, noJS bool) {
 	anna.performTakeover(mill)
 }
 
-// createCircle begins a circle at a fresh box.
+// createCircle creates a circle on an unclaimed box.
 func (p *phoneBrowser) createCircle(at *testBox) {
 	p.t.Helper()
 	p.navigate(at.URL() + "/")
@@ -117,8 +117,8 @@ func (p *phoneBrowser) createCircle(at *testBox) {
 	p.checkPage("home-alone")
 }
 
-// pairWithFriend invites a friend's box by a code on the screen, which the friend's phone
-// reads at home.
+// pairWithFriend adds a friend's box to the circle. The phone shows an invitation as a QR code, and
+// the friend's phone opens it at the friend's house.
 func (p *phoneBrowser) pairWithFriend(friend *phoneBrowser, at *testBox) {
 	p.t.Helper()
 	p.showBoxInvite()
@@ -126,7 +126,7 @@ func (p *phoneBrowser) pairWithFriend(friend *phoneBrowser, at *testBox) {
 	if !strings.HasPrefix(link, "http://redhen.local/p#") {
 		p.t.Fatalf("the code says %q", link)
 	}
-	if friend.noJS { // its camera opens the link, and the page sees no fragment
+	if friend.noJS { // the camera opens the link, but the page cannot read the fragment
 		friend.navigate(at.URL() + "/p")
 		friend.waitForText("Join your friend’s circle")
 		friend.fillFields("ticket", link)
@@ -156,7 +156,7 @@ func (p *phoneBrowser) pairWithFriend(friend *phoneBrowser, at *testBox) {
 	p.waitForText("Oak Street", "Diary")
 }
 
-// showBoxInvite has the screen show the code for a friend's box.
+// showBoxInvite opens the page that shows the invitation QR code for a friend's box.
 func (p *phoneBrowser) showBoxInvite() {
 	p.t.Helper()
 	p.navigate(evalJS[string](p, "location.origin") + "/circle")
@@ -169,13 +169,13 @@ func (p *phoneBrowser) showBoxInvite() {
 	p.checkPage("ticket")
 }
 
-// verificationWords are the four pictures and their names, a line each.
+// verificationWords returns the four verification pictures with their names, one per line.
 func (p *phoneBrowser) verificationWords() string {
 	p.t.Helper()
 	return evalJS[string](p, `[...document.querySelectorAll("ol.pictures li")].map(e => e.innerText.replace(/\s+/g, " ") + "\n").join("")`)
 }
 
-// inviteUser a person, and returns what the code on the screen says.
+// inviteUser invites a user and returns the content of the QR code on the screen.
 func (p *phoneBrowser) inviteUser(name string) string {
 	p.t.Helper()
 	p.navigate(evalJS[string](p, "location.origin") + "/circle")
@@ -189,7 +189,7 @@ func (p *phoneBrowser) inviteUser(name string) string {
 	return p.scanQRCode()
 }
 
-// acceptInvitation an invitation and comes home.
+// acceptInvitation accepts an invitation as Clara and arrives at the home page.
 func (p *phoneBrowser) acceptInvitation(invitation string) {
 	p.t.Helper()
 	p.navigate(invitation)
@@ -201,7 +201,8 @@ func (p *phoneBrowser) acceptInvitation(invitation string) {
 	p.checkPage("home-clara")
 }
 
-// logInAndUpload logs in at a house and sends pictures, until two houses have them.
+// logInAndUpload logs in as Clara at a house, uploads the files, and waits until two houses store
+// them.
 func (p *phoneBrowser) logInAndUpload(at *testBox, files []string) {
 	p.t.Helper()
 	p.logIn(at, "clara", claraPassword)
@@ -213,7 +214,7 @@ func (p *phoneBrowser) logInAndUpload(at *testBox, files []string) {
 	p.checkPage("files")
 }
 
-// uploadFiles chooses files in the form of a folder.
+// uploadFiles selects files in the upload form of a folder, which starts the upload.
 func (p *phoneBrowser) uploadFiles(files []string) {
 	p.t.Helper()
 	p.runActions("choose files", chooseFiles(files))
@@ -222,10 +223,10 @@ func (p *phoneBrowser) uploadFiles(files []string) {
 	}
 }
 
-// clearCookies makes the browser one that nobody has used yet.
+// clearCookies resets the browser to a state in which nobody has used it.
 func (p *phoneBrowser) clearCookies() {
 	p.t.Helper()
-	p.navigate("about:blank") // a page that finds itself logged out loads anew, in the way of the next one
+	p.navigate("about:blank") // a logged-out page reloads itself, which would disturb the next navigation
 	callCDP(p, "forget who it is", network.ClearBrowserCookies, cdp.Empty{})
 }
 
@@ -245,7 +246,8 @@ func (p *phoneBrowser) logInAtURL(base, name, password string) {
 	p.waitForText("Is everything safe?")
 }
 
-// checkFilesAfterHouseLoss finds everything at the house that is left, and adds to it.
+// checkFilesAfterHouseLoss checks that all of Clara's files are available at the remaining house,
+// and uploads more.
 func (p *phoneBrowser) checkFilesAfterHouseLoss(at *testBox, pictures []string) {
 	p.t.Helper()
 	p.logIn(at, "clara", claraPassword)
@@ -268,11 +270,12 @@ func (p *phoneBrowser) checkFilesAfterHouseLoss(at *testBox, pictures []string) 
 	p.checkPage("circle-fire")
 }
 
-// performTakeover has the circle go on without the house that burnt.
+// performTakeover performs a takeover, so that the circle continues without the lost house.
 func (p *phoneBrowser) performTakeover(at *testBox) {
 	p.t.Helper()
 	p.logIn(at, "anna", annaPassword)
-	// Until the box has waited some seconds for the other one, it asks as if enough houses were left.
+	// Until the box has waited a few seconds for the other box, it shows the form for the case that
+	// enough houses remain.
 	for deadline := time.Now().Add(pageTimeout); !strings.Contains(p.pageText(), "Go on without a house") && time.Now().Before(deadline); time.Sleep(500 * time.Millisecond) {
 		p.navigate(at.URL() + "/circle/gone?box=Oak%20Street")
 	}
@@ -287,7 +290,7 @@ func (p *phoneBrowser) performTakeover(at *testBox) {
 	p.checkPage("circle-after")
 }
 
-// download returns the bytes of an address, with the phone's cookies.
+// download downloads a path from a box with the cookies of the browser.
 func (p *phoneBrowser) download(at *testBox, path string) []byte {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.ctx, pageTimeout)
@@ -299,7 +302,7 @@ func (p *phoneBrowser) download(at *testBox, path string) []byte {
 	return b
 }
 
-// writeDistinctPhotos makes photos that all differ, and returns their paths.
+// writeDistinctPhotos writes n photos that all differ, and returns their paths.
 func writeDistinctPhotos(t testing.TB, n int) (paths []string) {
 	t.Helper()
 	dir := t.TempDir()

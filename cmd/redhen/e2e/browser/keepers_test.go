@@ -11,9 +11,10 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// TestKeepers_PasswordResetHandoverAndInheritance is the story of three keepers and one phone that goes round. Anna forgets her
-// password and Clara's house burns: it is declared gone all the same. Then Ben's box goes to Dora,
-// and Clara asks for Anna's too early.
+// TestKeepers_PasswordResetHandoverAndInheritance runs a scenario with three keepers who take turns
+// on one phone. Anna forgets her password and Clara's house is lost, but the house can still be
+// removed from the circle. Then Ben hands his box over to Dora, and Clara tries to inherit Anna's
+// box while Anna is still alive.
 func TestKeepers_PasswordResetHandoverAndInheritance(t *testing.T) {
 	const annaNewPassword, doraPassword = "a new nest of straw", "dew on the barn door"
 	mill, oak, hill := setUpThreeKeepers(t)
@@ -91,7 +92,7 @@ func TestKeepers_PasswordResetHandoverAndInheritance(t *testing.T) {
 	p.checkPage("keepers-alive")
 }
 
-// setUpThreeKeepers makes a circle by the local doors.
+// setUpThreeKeepers creates a circle of three boxes through their local APIs.
 func setUpThreeKeepers(t testing.TB) (mill, oak, hill *testBox) {
 	t.Helper()
 	dir := t.TempDir()
@@ -115,7 +116,7 @@ func setUpThreeKeepers(t testing.TB) (mill, oak, hill *testBox) {
 	return mill, oak, hill
 }
 
-// readKeeperCode is what somebody reads who asks for it in a terminal at the box.
+// readKeeperCode returns the code that "redhen keeper code" prints in a terminal on the box.
 func (h *testBox) readKeeperCode(t testing.TB) string {
 	t.Helper()
 	var shown api.PresenceCode
@@ -129,7 +130,7 @@ func (h *testBox) readKeeperCode(t testing.TB) string {
 	return shown.Code
 }
 
-// switchUser hands the phone to somebody, who logs in at a house.
+// switchUser clears the cookies and logs another user in at a house.
 func (p *phoneBrowser) switchUser(login, password string, at *testBox) {
 	p.t.Helper()
 	p.clearCookies()
@@ -139,7 +140,8 @@ func (p *phoneBrowser) switchUser(login, password string, at *testBox) {
 	p.waitForText("Files")
 }
 
-// confirmPendingRequest has somebody say yes to the question on their first page.
+// confirmPendingRequest logs a user in and confirms the pending request on their home page. It
+// checks the page under the name page, taps confirmLabel, and waits for wantText.
 func (p *phoneBrowser) confirmPendingRequest(login, password string, at *testBox, page, confirmLabel, wantText string) {
 	p.t.Helper()
 	p.switchUser(login, password, at)
@@ -152,6 +154,8 @@ func (p *phoneBrowser) confirmPendingRequest(login, password string, at *testBox
 	p.waitForText(wantText)
 }
 
+// declareHillTopLost signs the removal of the box Hill Top. It first waits for the page to show
+// wantText.
 func (p *phoneBrowser) declareHillTopLost(at *testBox, password, wantText string) {
 	p.t.Helper()
 	p.navigate(at.URL() + "/circle/gone?box=Hill+Top")

@@ -11,7 +11,7 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// restart starts the box again on the disk it had.
+// restart starts the box again with its existing state directory.
 func (h *testBox) restart(t testing.TB) {
 	t.Helper()
 	b, err := boxproc.Start(t.Context(), h.Config)
@@ -21,15 +21,15 @@ func (h *testBox) restart(t testing.TB) {
 	h.Box, h.stopped = b, false
 }
 
-// powerOff ends the box as a power cut does.
+// powerOff kills the box, as a power cut would.
 func (h *testBox) powerOff() {
 	h.stopped = true
 	h.Kill()
 }
 
-// TestCircleLifecycle_DrillTakeoverRejoinAndRetire is what two houses live through after the first hour, all of it through
-// their pages: a fire drill, a house that was taken for lost and comes home, two that
-// give each other up, and one that leaves.
+// TestCircleLifecycle_DrillTakeoverRejoinAndRetire takes two houses through the events that follow
+// the first hour, using only the web pages. They run a fire drill. A house that was declared lost
+// rejoins. Both houses declare each other lost. Finally, one house retires.
 func TestCircleLifecycle_DrillTakeoverRejoinAndRetire(t *testing.T) {
 	dir := t.TempDir()
 	mill, oak := newTestBox(t, dir, "mill"), newTestBox(t, dir, "oak")
@@ -46,7 +46,7 @@ func TestCircleLifecycle_DrillTakeoverRejoinAndRetire(t *testing.T) {
 	oak.restart(t)
 	anna.approveRejoin(mill)
 	anna.waitUntilReplicated(mill)
-	ben.logIn(oak, "ben", benPassword) // the box is another one to the circle, and the people are the same
+	ben.logIn(oak, "ben", benPassword) // the box has a new identity in the circle, but the accounts are the same
 	ben.navigate(oak.URL() + "/files")
 	ben.waitForText("before.txt")
 
@@ -72,8 +72,8 @@ func TestCircleLifecycle_DrillTakeoverRejoinAndRetire(t *testing.T) {
 	anna.pollPageForText(mill.URL()+"/circle", "Everything is in one house only")
 }
 
-// checkConcurrentRename gives the same file two names, at two boxes and in the same moment. One name
-// holds at both, each page says what became of it, and nothing is lost.
+// checkConcurrentRename gives one file two different names at two boxes at the same moment. The
+// same name must win at both boxes, each page must report the outcome, and nothing may be lost.
 func (p *phoneBrowser) checkConcurrentRename(other *phoneBrowser, firstBox, secondBox *testBox) {
 	p.t.Helper()
 	p.uploadSmallFile(firstBox, "hens.txt")
@@ -109,7 +109,8 @@ func (p *phoneBrowser) checkConcurrentRename(other *phoneBrowser, firstBox, seco
 	}
 }
 
-// pollPageForText looks at a page again until it shows something.
+// pollPageForText reloads a page until it contains the text. It waits for up to twice the page
+// timeout.
 func (p *phoneBrowser) pollPageForText(url, want string) {
 	p.t.Helper()
 	for deadline := time.Now().Add(2 * pageTimeout); time.Now().Before(deadline); time.Sleep(500 * time.Millisecond) {
@@ -121,7 +122,7 @@ func (p *phoneBrowser) pollPageForText(url, want string) {
 	p.failWithPage("waits for " + want)
 }
 
-// waitForPath waits until a form that was sent has led to a page.
+// waitForPath waits until the page at path has loaded, for example after submitting a form.
 func (p *phoneBrowser) waitForPath(path string) {
 	p.t.Helper()
 	for deadline := time.Now().Add(pageTimeout); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
@@ -132,7 +133,8 @@ func (p *phoneBrowser) waitForPath(path string) {
 	p.failWithPage("waits for " + path)
 }
 
-// waitUntilReplicated waits until everything is in two houses, and either of them may burn.
+// waitUntilReplicated waits until everything is stored in two houses, so that either house could be
+// lost.
 func (p *phoneBrowser) waitUntilReplicated(at *testBox) {
 	p.t.Helper()
 	for deadline := time.Now().Add(2 * pageTimeout); ; time.Sleep(500 * time.Millisecond) {
@@ -147,7 +149,7 @@ func (p *phoneBrowser) waitUntilReplicated(at *testBox) {
 	p.pollPageForText(at.URL()+"/", "Backed up in 2 houses.")
 }
 
-// uploadSmallFile stores a small text, wherever it is kept for now.
+// uploadSmallFile uploads a small text file, regardless of how many houses store it.
 func (p *phoneBrowser) uploadSmallFile(at *testBox, name string) {
 	p.t.Helper()
 	p.navigate(at.URL() + "/files")
@@ -155,7 +157,7 @@ func (p *phoneBrowser) uploadSmallFile(at *testBox, name string) {
 	p.waitForText("“" + name + "” is here.")
 }
 
-// runDrill has the other house play dead.
+// runDrill runs a fire drill, in which the other house simulates an outage.
 func (p *phoneBrowser) runDrill(at *testBox) {
 	p.t.Helper()
 	p.navigate(at.URL() + "/circle/drill")
@@ -170,7 +172,7 @@ func (p *phoneBrowser) runDrill(at *testBox) {
 	p.waitForText("Last fire drill: Oak Street")
 }
 
-// declareHouseLost goes on without a house that is dark.
+// declareHouseLost performs a takeover that declares an offline house lost.
 func (p *phoneBrowser) declareHouseLost(at *testBox, lost, password string) {
 	p.t.Helper()
 	p.pollPageForText(at.URL()+"/circle/takeover", "Lost for good? Then type its name: "+lost)
@@ -179,7 +181,7 @@ func (p *phoneBrowser) declareHouseLost(at *testBox, lost, password string) {
 	p.waitForText("The circle goes on without " + lost + ".")
 }
 
-// approveRejoin lets the box come home that was taken for lost.
+// approveRejoin lets a box that was declared lost rejoin the circle.
 func (p *phoneBrowser) approveRejoin(at *testBox) {
 	p.t.Helper()
 	p.pollPageForText(at.URL()+"/", "is back, and asks to come home")
@@ -191,7 +193,8 @@ func (p *phoneBrowser) approveRejoin(at *testBox) {
 	p.waitForText("is home again.")
 }
 
-// chooseWinningSide the side of a house, when both boxes know of each other.
+// chooseWinningSide chooses which house's side continues, once the two boxes have found each other
+// again.
 func (p *phoneBrowser) chooseWinningSide(at *testBox, side string) {
 	p.t.Helper()
 	p.logIn(at, "anna", annaPassword)
@@ -207,7 +210,7 @@ func (p *phoneBrowser) chooseWinningSide(at *testBox, side string) {
 	p.waitForText("The side of " + side + " goes on for both.")
 }
 
-// retireBox has the box leave the circle for good.
+// retireBox makes the box leave the circle permanently.
 func (p *phoneBrowser) retireBox(at *testBox) {
 	p.t.Helper()
 	p.navigate(at.URL() + "/box/care")

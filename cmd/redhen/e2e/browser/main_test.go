@@ -9,7 +9,7 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// Where the tests of this folder find and leave things that are built.
+// Paths in the build output directory that these tests read and write.
 const (
 	outDir        = "../../../../out"
 	screenshotDir = outDir + "/screens"

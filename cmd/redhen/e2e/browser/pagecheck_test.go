@@ -15,7 +15,7 @@ import (
 	"redhen/provision/testtier"
 )
 
-// callCDP sends one command to the browser.
+// callCDP sends one Chrome DevTools Protocol command to the browser.
 func callCDP[P, R any](p *phoneBrowser, what string, cmd cdp.Command[P, R], params P) {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.ctx, pageTimeout)
@@ -25,9 +25,10 @@ func callCDP[P, R any](p *phoneBrowser, what string, cmd cdp.Command[P, R], para
 	}
 }
 
-// checkPage judges the page that is open: axe finds nothing, nothing sticks out
-// sideways, everything that is touched is large enough; and keeps pictures of it.
-// The night tier checks light and dark colours, on a phone and on a desktop.
+// checkPage checks the open page and saves screenshots of it, once for each page name. The axe-core
+// accessibility checker must find no violation, nothing may overflow horizontally, and every touch
+// target must be large enough. The night tier checks the light and dark colour schemes at both
+// phone and desktop size.
 func (p *phoneBrowser) checkPage(page string) {
 	p.t.Helper()
 	if p.checkedPages[page] {
@@ -53,8 +54,8 @@ func (p *phoneBrowser) checkPage(page string) {
 	}
 }
 
-// checkReflow looks at the page as it is on a desk at 400 %: nothing sticks out sideways; and
-// nothing moves for who wants that.
+// checkReflow checks that nothing overflows horizontally on a desktop at 400% zoom. It also checks
+// that no animation runs when the user prefers reduced motion.
 func (p *phoneBrowser) checkReflow(page string) {
 	p.t.Helper()
 	p.runActions("narrow screen", chromedp.EmulateViewport(320, 256))
@@ -67,7 +68,7 @@ func (p *phoneBrowser) checkReflow(page string) {
 	}
 }
 
-// saveScreenshot keeps a picture of the page, whole.
+// saveScreenshot saves a screenshot of the viewport in out/screens.
 func (p *phoneBrowser) saveScreenshot(name string) {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.ctx, pageTimeout)
@@ -79,6 +80,8 @@ func (p *phoneBrowser) saveScreenshot(name string) {
 	p.writeScreenshotFile(name, png)
 }
 
+// checkPageVariant saves a screenshot of the entire page in one size and colour scheme, and runs
+// the layout and accessibility checks.
 func (p *phoneBrowser) checkPageVariant(page string, desktop, dark bool) {
 	p.t.Helper()
 	name := fmt.Sprintf("%s-%s-%s", page, map[bool]string{true: "desk", false: "phone"}[desktop], map[bool]string{true: "dark", false: "light"}[dark])
@@ -86,7 +89,7 @@ func (p *phoneBrowser) checkPageVariant(page string, desktop, dark bool) {
 		name += "-plain"
 	}
 	p.setViewport(desktop, max(viewportHeight(desktop), evalJS[int64](p, "document.documentElement.scrollHeight")))
-	if !p.noJS { // without scripts nothing waits, and pictures are loaded at once
+	if !p.noJS { // without JavaScript, images load eagerly and a script cannot wait
 		evalJS[bool](p, waitForImagesJS)
 	}
 	p.saveScreenshot(name)
@@ -100,7 +103,7 @@ func (p *phoneBrowser) checkPageVariant(page string, desktop, dark bool) {
 	if cut := evalJS[string](p, brokenDrawingsJS); cut != "" {
 		p.t.Errorf("%s: cut off or squeezed in a drawing: %s", name, cut)
 	}
-	if p.noJS { // axe itself needs them; those of the page are not loaded any more
+	if p.noJS { // axe-core needs JavaScript; the page's own scripts no longer load
 		p.setScriptsEnabled(true)
 		defer p.setScriptsEnabled(false)
 	}
@@ -109,10 +112,11 @@ func (p *phoneBrowser) checkPageVariant(page string, desktop, dark bool) {
 	}
 }
 
-// waitForImagesJS waits for the pictures of a page, some seconds at most.
+// waitForImagesJS waits until the images of a page have loaded, for five seconds at most.
 const waitForImagesJS = `Promise.race([new Promise(r => setTimeout(r, 5000)), Promise.all([...document.images].map(i => i.complete || new Promise(r => { i.onload = i.onerror = r; })))]).then(() => true)`
 
-// smallTouchTargetsJS lists what is touched and is below 44 px in height, but for links within text.
+// smallTouchTargetsJS lists the touch targets that are less than 44 px high, except for links
+// within text.
 const smallTouchTargetsJS = `[...document.querySelectorAll("a[href], button, input, select, textarea, summary")].filter(e => {
 	const r = e.getBoundingClientRect();
 	if (!r.width || !r.height || e.type == "hidden" || e.closest(".skip, .hidden, .upload.simple input")) return false;
@@ -121,13 +125,15 @@ const smallTouchTargetsJS = `[...document.querySelectorAll("a[href], button, inp
 	return r.height < 43.5 && r.width > 1;
 }).map(e => e.outerHTML.slice(0, 120)).join("\n")`
 
-// brokenDrawingsJS lists names that go over the edge of the drawing of houses, and an egg that does not fill its place.
+// brokenDrawingsJS lists labels that extend beyond the diagram of the houses, and a status icon
+// (the egg) that does not fill its area.
 const brokenDrawingsJS = `[...document.querySelectorAll(".houses text, .calm path:first-child")].filter(e => {
 	const r = e.getBoundingClientRect(), all = e.ownerSVGElement.getBoundingClientRect();
 	return e.matches("text") ? r.left < all.left - 3 || r.right > all.right + 3 : r.width < all.width / 2;
 }).map(e => e.outerHTML.slice(0, 120)).join("\n")`
 
-// runAxe returns what axe-core finds wrong with the page, empty for nothing.
+// runAxe returns the accessibility violations that axe-core finds on the page, or the empty string
+// if there are none.
 func (p *phoneBrowser) runAxe() string {
 	p.t.Helper()
 	source, err := os.ReadFile(axePath)
@@ -143,9 +149,9 @@ func (p *phoneBrowser) runAxe() string {
 		v.id + ": " + v.help + "\n" + v.nodes.map(n => "    " + n.html.slice(0, 160) + "  " + n.failureSummary.replace(/\s+/g, " ").slice(0, 240)).join("\n")).join("\n"))`)
 }
 
-// TestPages_OfRunningBox looks at all pages of a box that runs already, for people who work on
-// them: REDHEN_LOOK=http://127.0.0.1:8411 REDHEN_LOOK_AS=ada:password. It visits the
-// paths given in REDHEN_LOOK_AT, separated by spaces.
+// TestPages_OfRunningBox checks the pages of a box that is already running. It is meant for
+// developers who work on those pages. Set REDHEN_LOOK=http://127.0.0.1:8411 and
+// REDHEN_LOOK_AS=ada:password, and list the paths to visit in REDHEN_LOOK_AT, separated by spaces.
 func TestPages_OfRunningBox(t *testing.T) {
 	base := os.Getenv("REDHEN_LOOK")
 	if base == "" {
@@ -155,7 +161,7 @@ func TestPages_OfRunningBox(t *testing.T) {
 	checkPaths(p, base, os.Getenv("REDHEN_LOOK_AS"), os.Getenv("REDHEN_LOOK_AT"))
 }
 
-// waitForStableText waits until the page stops changing for a moment.
+// waitForStableText waits until the text of the page stops changing for a moment.
 func (p *phoneBrowser) waitForStableText() {
 	for last := ""; ; time.Sleep(150 * time.Millisecond) {
 		text := p.pageText()

@@ -28,11 +28,11 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// memoryCircle is a circle of one box whose records are in memory.
+// memoryCircle is a circle with a single box, whose circle state is held in memory.
 type memoryCircle struct {
 	key ident.Key
 
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	machine circlestate.StateMachine
 	state   *kv.Layer
 	index   uint64
@@ -69,7 +69,7 @@ func (h *memoryCircle) Account(login string) (acc circlestate.Account, err error
 	return acc, err
 }
 
-// createCircle begins the circle with its keeper, mia.
+// createCircle creates the circle with its keeper, mia.
 func (h *memoryCircle) createCircle(t testing.TB) (*account.Authenticator, circlestate.Account) {
 	t.Helper()
 	hasher := account.NewHasher(account.HashCost{Passes: 1, MemoryKiB: 64})
@@ -91,7 +91,8 @@ func (h *memoryCircle) createCircle(t testing.TB) (*account.Authenticator, circl
 	return accounts, mia
 }
 
-// startServer opens the door to passkeys at https://localhost, and /mia, which logs mia in.
+// startServer serves the passkey handler at https://localhost. The path /mia logs mia in, and /who
+// shows who is logged in.
 func (h *memoryCircle) startServer(t testing.TB) *httptest.Server {
 	t.Helper()
 	accounts, mia := h.createCircle(t)
@@ -117,20 +118,21 @@ func (h *memoryCircle) startServer(t testing.TB) *httptest.Server {
 		fmt.Fprint(w, "<p id=in>", err)
 	})
 	mux.HandleFunc("/who", func(w http.ResponseWriter, r *http.Request) {
-		c, _ := r.Cookie("redhen_session") // none is nobody's
+		c, _ := r.Cookie("redhen_session") // the test always sends this cookie
 		s, err := accounts.VerifySession(c.Value)
 		fmt.Fprint(w, "<p id=who>", s.LoginName, err)
 	})
 	return site
 }
 
-// removeWebAuthnJSONScript makes a browser one of before 2024: it knows passkeys, and translates nothing.
+// removeWebAuthnJSONScript makes a browser behave like one from before 2024, which supports
+// passkeys but lacks the WebAuthn JSON conversion methods.
 const removeWebAuthnJSONScript = `delete PublicKeyCredential.parseCreationOptionsFromJSON;
 delete PublicKeyCredential.parseRequestOptionsFromJSON;
 delete PublicKeyCredential.prototype.toJSON;`
 
-// TestPasskeys_WorkWithoutWebAuthnJSONMethods: a passkey is made and logs in, also where the browser does not
-// translate what the box asks; one that knows no passkeys says so at once.
+// TestPasskeys_WorkWithoutWebAuthnJSONMethods checks that a passkey can be registered and used to
+// log in, even if the browser cannot convert the box's JSON options by itself.
 func TestPasskeys_WorkWithoutWebAuthnJSONMethods(t *testing.T) {
 	key, err := ident.NewKey(nil)
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestPhotos_WorkWithoutJavaScript is the same in a browser that runs no script.
+// TestPhotos_WorkWithoutJavaScript runs the photos scenario in a browser without JavaScript.
 func TestPhotos_WorkWithoutJavaScript(t *testing.T) {
 	runPhotosScenario(t, true)
 }

@@ -18,8 +18,9 @@ import (
 	"redhen/provision/testtier"
 )
 
-// TestPhotos_UploadBrowseAndFavourite: Anna adds photos, sees them by month, opens one, goes on to the next and
-// gives it a heart. The night tier goes on with some hundred.
+// TestPhotos_UploadBrowseAndFavourite has Anna upload thirty photos, see them grouped by month,
+// open one, move to the next and mark it as a favourite. The night tier continues with a few
+// hundred photos.
 func TestPhotos_UploadBrowseAndFavourite(t *testing.T) {
 	p, base := runPhotosScenario(t, false)
 	p.checkEmptySearch(base)
@@ -55,7 +56,8 @@ func runPhotosScenario(t testing.TB, noJS bool) (p *phoneBrowser, base string) {
 	return p, base
 }
 
-// checkPageBriefly is look; outside the night tier only axe checks the page.
+// checkPageBriefly runs the full page check in the night tier. In the other tiers it runs only
+// axe-core.
 func (p *phoneBrowser) checkPageBriefly(page string) {
 	p.t.Helper()
 	if testtier.Night {
@@ -65,7 +67,8 @@ func (p *phoneBrowser) checkPageBriefly(page string) {
 	}
 }
 
-// writeDatedPhotos writes n photos of several shapes, from a time on backwards.
+// writeDatedPhotos writes n photos with various aspect ratios and returns their paths. Their dates
+// go backwards from newest in steps of interval.
 func writeDatedPhotos(t testing.TB, n int, newest time.Time, interval time.Duration) (paths []string) {
 	dir, shapes := t.TempDir(), [][2]int{{160, 120}, {120, 160}, {180, 120}, {160, 120}, {400, 50}, {120, 120}, {30, 200}}
 	for i := range n {
@@ -87,7 +90,8 @@ func (p *phoneBrowser) uploadPhotos(files []string) {
 	p.waitForText(fmt.Sprintf("%d photos are here", len(files)))
 }
 
-// checkEvenRows: the photos of a row have one height, none is huge, and none has the icon for a print.
+// checkEvenRows checks that the photos in a row have the same height, that none is too large or too
+// small, and that none shows the placeholder icon instead of a thumbnail.
 func (p *phoneBrowser) checkEvenRows() {
 	p.t.Helper()
 	p.waitForJSCondition("the first prints are there", `[...document.querySelectorAll(".shots img")].slice(0, 7).every(img => img.naturalWidth)`)
@@ -99,18 +103,18 @@ func (p *phoneBrowser) checkEvenRows() {
 	}
 }
 
-// waitForJSCondition waits until something is true of the page.
+// waitForJSCondition waits until a JavaScript expression is true in the page.
 func (p *phoneBrowser) waitForJSCondition(what, expression string) {
 	p.t.Helper()
 	for deadline := time.Now().Add(pageTimeout); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
-		if ok, _ := chromedp.Run(p.ctx, chromedp.Evaluate[bool]("Boolean("+expression+")")); ok { // between two pages nothing is
+		if ok, _ := chromedp.Run(p.ctx, chromedp.Evaluate[bool]("Boolean("+expression+")")); ok { // evaluation fails during a navigation
 			return
 		}
 	}
 	p.failWithPage("waits until " + what)
 }
 
-// swipeLeft moves a finger across the screen, to the left.
+// swipeLeft swipes to the left across the screen.
 func (p *phoneBrowser) swipeLeft() {
 	p.t.Helper()
 	for i, step := range []input.DispatchTouchEventType{"touchStart", "touchMove", "touchMove", "touchEnd"} {
@@ -144,7 +148,8 @@ func (p *phoneBrowser) openAndFavouritePhoto() {
 	p.waitForJSCondition("one photo has a heart", `[...document.querySelectorAll(".shots a:has(.liked) img")].map(img => img.alt) == "Favourite, 24 July 2024, IMG_1002.jpg"`)
 }
 
-// checkEmptySearch: the script of the page runs to its end without photos, too.
+// checkEmptySearch checks that the script of the page runs without an exception when a search finds
+// no photos.
 func (p *phoneBrowser) checkEmptySearch(base string) {
 	p.t.Helper()
 	p.navigate(base + "/photos?q=summer")
@@ -154,7 +159,8 @@ func (p *phoneBrowser) checkEmptySearch(base string) {
 	}
 }
 
-// checkBrokenPhotos: one is no picture at all, the other only begins as one.
+// checkBrokenPhotos opens two files that cannot be displayed. One is not an image at all, and the
+// other only starts like one.
 func (p *phoneBrowser) checkBrokenPhotos(base string) {
 	p.t.Helper()
 	p.navigate(base + "/photos")
@@ -184,13 +190,14 @@ func (p *phoneBrowser) removeSelectedAndUndo(base string) {
 	p.waitForJSCondition("all are there", `document.querySelectorAll(".shots li").length == 30`)
 }
 
-// checkInfiniteScroll: more photos come by themselves, and after a look at one of them the
-// page is where it was, also when it has to be loaded anew.
+// checkInfiniteScroll checks that more photos load automatically while scrolling. After the user
+// has viewed a photo, the page must return to its scroll position, even if it has to be reloaded.
 func (p *phoneBrowser) checkInfiniteScroll(base string) {
 	p.t.Helper()
 	p.uploadPhotos(writeDatedPhotos(p.t, 230, time.Date(2023, 12, 30, 15, 0, 0, 0, time.UTC), 24*time.Hour))
 	p.navigate(base + "/photos")
-	// The dates of so many are read in the background; until then they stand in this month.
+	// The dates of this many photos are read in the background. Until then, the photos are listed
+	// under the current month.
 	for deadline := time.Now().Add(pageTimeout); evalJS[string](p, `document.querySelector(".month").dataset.month`) != "2024-07" && time.Now().Before(deadline); {
 		p.navigate(base + "/photos")
 	}

@@ -15,12 +15,12 @@ import (
 	"redhen/provision/testtier"
 )
 
-// pdfPagePattern begins a sheet of paper in what Chromium prints.
+// pdfPagePattern matches the start of a page in a PDF that Chromium prints.
 var pdfPagePattern = regexp.MustCompile(`/Type\s*/Page\b`)
 
-// checkPrintLayout prints the page that is open, as its style for paper asks, and keeps the sheets
-// and a picture of what is on them. On paper there is nothing to touch, black on white,
-// and nothing sticks out of the sheet, as many as these at most.
+// checkPrintLayout prints the open page with its print style sheet, and saves the PDF and a
+// screenshot of the print layout. The printout must have at most maxSheets sheets, must show no
+// interactive element, and must not overflow the sheet. The check runs only in the night tier.
 func (p *phoneBrowser) checkPrintLayout(name string, maxSheets int) {
 	p.t.Helper()
 	if !testtier.Night {
@@ -48,9 +48,9 @@ func (p *phoneBrowser) checkPrintLayout(name string, maxSheets int) {
 	if wide := evalJS[bool](p, "document.documentElement.scrollWidth > document.documentElement.clientWidth"); wide {
 		p.t.Errorf("%s: sticks out of the sheet", name)
 	}
-	p.setDarkMode(false) // the screen again
+	p.setDarkMode(false) // return to the screen media type
 	p.setDesktopMode(false)
 }
 
-// visibleControlsJS lists what can be touched and is seen.
+// visibleControlsJS lists the interactive elements that are visible.
 const visibleControlsJS = `[...document.querySelectorAll("nav, form, input, select, button, a.button")].filter(e => e.getClientRects().length).map(e => e.outerHTML.slice(0, 100)).slice(0, 5).join("\n")`

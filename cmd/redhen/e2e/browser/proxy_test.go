@@ -15,18 +15,18 @@ import (
 	"time"
 )
 
-// flakyProxy is the connection between a phone and a box: it breaks once, after so many
-// bytes, and is dead for a moment.
+// flakyProxy is a TCP proxy between a phone and a box. It breaks all connections once, after the
+// phone has sent breakAfterBytes, and then refuses new ones for outageDuration.
 type flakyProxy struct {
 	listener        net.Listener
 	targetAddr      string
 	breakAfterBytes int64
 	outageDuration  time.Duration
 
-	bytesSent atomic.Int64 // bytes from the phone
-	stalled   atomic.Bool  // nothing comes back, and nothing breaks
+	bytesSent atomic.Int64 // by the phone
+	stalled   atomic.Bool  // responses are held back, but connections stay open
 
-	mu        sync.Mutex // guards conns and until
+	mu        sync.Mutex // guards conns and downUntil
 	conns     map[net.Conn]bool
 	downUntil time.Time
 }
@@ -57,10 +57,10 @@ func newFlakyProxy(t testing.TB, targetAddr string, breakAfterBytes int64, outag
 	return l
 }
 
-// URL is where the box's pages are for who comes over the line.
+// URL returns the base URL of the box's pages through the proxy.
 func (l *flakyProxy) URL() string { return "http://" + l.listener.Addr().String() }
 
-// forward carries one connection, while the line is not dead.
+// forward forwards one connection to the box. During an outage it closes the connection at once.
 func (l *flakyProxy) forward(phone net.Conn) {
 	defer phone.Close()
 	box, err := net.Dial("tcp", l.targetAddr)
@@ -76,7 +76,7 @@ func (l *flakyProxy) forward(phone net.Conn) {
 		return
 	}
 	go func() {
-		io.Copy(stallingWriter{phone, l}, box) // ends with either
+		io.Copy(stallingWriter{phone, l}, box) // returns when either side closes
 		phone.Close()
 	}()
 	buf := make([]byte, 32<<10)
@@ -92,10 +92,10 @@ func (l *flakyProxy) forward(phone net.Conn) {
 	}
 }
 
-// setStalled has the line carry nothing back, or go on.
+// setStalled sets whether the proxy holds back the responses of the box.
 func (l *flakyProxy) setStalled(on bool) { l.stalled.Store(on) }
 
-// stallingWriter writes to a phone while its line is not held.
+// stallingWriter writes to a phone, and blocks while its proxy is stalled.
 type stallingWriter struct {
 	phoneConn net.Conn
 	proxy     *flakyProxy
@@ -103,12 +103,12 @@ type stallingWriter struct {
 
 func (h stallingWriter) Write(b []byte) (int, error) {
 	for h.proxy.stalled.Load() {
-		time.Sleep(50 * time.Millisecond) // real connections
+		time.Sleep(50 * time.Millisecond) // polls, because the connections are real
 	}
 	return h.phoneConn.Write(b)
 }
 
-// breakConnections breaks all connections; new ones are refused for so long.
+// breakConnections breaks all connections and refuses new ones for the given duration.
 func (l *flakyProxy) breakConnections(outage time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -119,8 +119,8 @@ func (l *flakyProxy) breakConnections(outage time.Duration) {
 	clear(l.conns)
 }
 
-// TestUpload_ResumesAfterConnectionBreak: a film of 30 MB goes on where it was when the line broke, and
-// is not sent all over again.
+// TestUpload_ResumesAfterConnectionBreak checks that the upload of a 30 MB video resumes where the
+// connection broke, instead of starting over.
 func TestUpload_ResumesAfterConnectionBreak(t *testing.T) {
 	box := newTestBox(t, t.TempDir(), "mill")
 	p := newPhoneBrowser(t, "Anna", "")

@@ -18,10 +18,11 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// fillerFileMB is the size of the files with which friends fill a box.
+// fillerFileMB is the size in megabytes of the files with which other users fill a box.
 const fillerFileMB = 6
 
-// uploadFillerFile puts a file of noise into a person's space by WebDAV, and returns in how many houses it is kept.
+// uploadFillerFile uploads a file with random content to a user's space over WebDAV. It returns the
+// number of houses that store the file.
 func (h *testBox) uploadFillerFile(t testing.TB, login, password, name string) int {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodPut, h.URL()+"/dav/"+login+"/"+name, io.LimitReader(rand.Reader, fillerFileMB*1e6))
@@ -42,7 +43,7 @@ func (h *testBox) uploadFillerFile(t testing.TB, login, password, name string) i
 	return copies
 }
 
-// joinByCLI has a box join by commands. Its keeper has Ben's password.
+// joinByCLI has the box join a circle through the command line. Its keeper gets Ben's password.
 func (h *testBox) joinByCLI(t testing.TB, inviter *testBox, houseName, keeper string) {
 	t.Helper()
 	ticket, err := inviter.InviteBox(t.Context(), api.InviteBoxRequest{})
@@ -50,7 +51,7 @@ func (h *testBox) joinByCLI(t testing.TB, inviter *testBox, houseName, keeper st
 		t.Fatal(err)
 	}
 	name, joined := filepath.Base(h.StateDir), make(chan error, 1)
-	go func() { // ends with the command
+	go func() { // exits when the command does
 		_, err := boxproc.RunCommand(t.Context(), os.Getenv(boxproc.ProgramEnvVar), h.StateDir, benPassword+"\n", "join", ticket.Text, "--house", houseName, "--box", name, "--keeper", keeper)
 		joined <- err
 	}()
@@ -69,9 +70,10 @@ func eventually(t testing.TB, what string, cond func() bool) {
 	}
 }
 
-// storageUsage returns the bytes of the chunks at a box, and in how many houses Anna's files are whole.
+// storageUsage returns the number of bytes of chunks on the box, and the number of houses that have
+// a complete copy of Anna's files.
 func (h *testBox) storageUsage(t testing.TB) (bytes int64, houses int) {
-	r, _ := h.Status(t.Context()) // an empty one has none
+	r, _ := h.Status(t.Context()) // on error, the empty report yields zeros
 	for _, house := range r.Houses {
 		if house.IsLocal {
 			bytes = house.Boxes[0].UsedBytes
@@ -81,8 +83,9 @@ func (h *testBox) storageUsage(t testing.TB) (bytes int64, houses int) {
 	return bytes, len(s.Houses)
 }
 
-// TestQuota_MovesCopyToNewHouse: Cleo gives 0.02 GB while she keeps more of Anna's. Her box takes no more, Anna reads who
-// can help, and when a fourth house comes the copy moves there.
+// TestQuota_MovesCopyToNewHouse has Cleo limit the space for other users to 0.02 GB while her box
+// already stores more of Anna's data than that. Her box accepts no more data, and Anna's page tells
+// her who can help. When a fourth house joins, the copy moves there.
 func TestQuota_MovesCopyToNewHouse(t *testing.T) {
 	dir := t.TempDir()
 	mill, oak, hill, quay := newTestBox(t, dir, "mill"), newTestBox(t, dir, "oak"), newTestBox(t, dir, "hill"), newTestBox(t, dir, "quay")
@@ -124,7 +127,8 @@ func TestQuota_MovesCopyToNewHouse(t *testing.T) {
 	p.waitForText("Backed up in 3 houses.", "complete in 3 houses (Mill Lane, Oak Street and Quay)")
 }
 
-// TestQuota_ReservesSpaceForKeeper: Anna fills Ben's small disk from her house, and his own pictures are taken all the same.
+// TestQuota_ReservesSpaceForKeeper has Anna fill Ben's small disk from her house, and checks that
+// the box still accepts Ben's own pictures.
 func TestQuota_ReservesSpaceForKeeper(t *testing.T) {
 	smallDisk := t.TempDir()
 	if err := syscall.Mount("tmpfs", smallDisk, "tmpfs", 0, "size=240m,mode=700"); err != nil {

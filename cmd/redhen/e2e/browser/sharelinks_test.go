@@ -15,13 +15,15 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestShareLinks_CollectAndShowGuestPhotos: Anna asks for the photos of her guests. One sends hers over a line that breaks three
-// times, another without scripts. Anna's house burns, and a browser that never saw the circle opens a link at Ben's.
+// TestShareLinks_CollectAndShowGuestPhotos has Anna create a link that collects photos from her
+// wedding guests. One guest uploads over a connection that breaks three times, and another uploads
+// without JavaScript. Then Anna's house is lost, and a browser that has never visited the circle
+// opens a share link at Ben's house.
 func TestShareLinks_CollectAndShowGuestPhotos(t *testing.T) {
 	dir := t.TempDir()
 	mill, oak := newTestBox(t, dir, "mill"), newTestBox(t, dir, "oak")
 	anna, other := newPhoneBrowser(t, "Anna", mill.HTTPAddr), newPhoneBrowser(t, "a visitor", oak.HTTPAddr)
-	for _, page := range strings.Fields("hello claim home-alone invite-box ticket join joining ticket-asked joined home") { // other stories look at these
+	for _, page := range strings.Fields("hello claim home-alone invite-box ticket join joining ticket-asked joined home") { // other scenarios check these pages
 		anna.checkedPages[page], other.checkedPages[page] = true, true
 	}
 	anna.createCircle(mill)
@@ -69,7 +71,7 @@ func TestShareLinks_CollectAndShowGuestPhotos(t *testing.T) {
 	other.checkPage("visit-ended")
 }
 
-// scanShareLinkPath returns the path of the address that the QR code of the page has.
+// scanShareLinkPath returns the path of the share link in the page's QR code.
 func (p *phoneBrowser) scanShareLinkPath() string {
 	p.t.Helper()
 	u, err := url.Parse(p.scanQRCode())
@@ -107,7 +109,7 @@ func uploadOverFlakyConnection(t testing.TB, to *testBox, link string, pictures 
 		t.Fatal(err)
 	}
 	at := to.HTTPAddr
-	for _, mb := range []int64{3, 11, 20} { // each breaks once
+	for _, mb := range []int64{3, 11, 20} { // each proxy in the chain breaks once
 		l := newFlakyProxy(t, at, mb<<20, time.Second)
 		at = l.listener.Addr().String()
 		t.Cleanup(func() {
@@ -127,7 +129,8 @@ func uploadOverFlakyConnection(t testing.TB, to *testBox, link string, pictures 
 	return video
 }
 
-// shareFileAndFolder makes links to a file of her own and to a folder, and looks at what they open.
+// shareFileAndFolder creates share links to one of the user's own files and to a folder, and checks
+// the pages that they open.
 func (p *phoneBrowser) shareFileAndFolder(at *testBox, album, picture string) {
 	p.t.Helper()
 	p.navigate(at.URL() + "/files")

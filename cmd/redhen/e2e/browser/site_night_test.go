@@ -19,10 +19,11 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestSite_PublishedAtTwoHouses: Anna makes a site on her phone, gives it a picture, and brings others from her desk. All of it is at IP addresses.
+// TestSite_PublishedAtTwoHouses has Anna create a site on her phone, add a picture to it, and
+// upload other sites from her desktop. All pages are opened by IP address.
 func TestSite_PublishedAtTwoHouses(t *testing.T) { runSiteScenario(t, false) }
 
-// TestSite_WorksWithoutJavaScript is the same story in browsers that run no script.
+// TestSite_WorksWithoutJavaScript runs the site scenario in browsers without JavaScript.
 func TestSite_WorksWithoutJavaScript(t *testing.T) { runSiteScenario(t, true) }
 
 func BenchmarkSite(b *testing.B) { runSiteScenario(b, false) }
@@ -42,7 +43,7 @@ func runSiteScenario(t testing.TB, noJS bool) {
 	anna.checkSitePages(mill)
 }
 
-// addPictureToSite while she writes, looks at the draft, and publishes it.
+// addPictureToSite adds a picture while editing a page, previews the draft, and publishes it.
 func (p *phoneBrowser) addPictureToSite(ownBox, other *testBox) {
 	p.t.Helper()
 	p.tap("Edit")
@@ -65,7 +66,8 @@ func (p *phoneBrowser) addPictureToSite(ownBox, other *testBox) {
 	p.publishAndUndo(other, "This is Henrietta.")
 }
 
-// checkEditorKeepsText that she has typed and left, nor when her session has ended.
+// checkEditorKeepsText checks that the editor does not lose typed text, either when the user leaves
+// the page or when her session has ended.
 func (p *phoneBrowser) checkEditorKeepsText(ownBox *testBox) {
 	p.t.Helper()
 	const edit, text = siteAdminPath + "/edit?file=index.md", "Half a thought"
@@ -85,12 +87,13 @@ func (p *phoneBrowser) checkEditorKeepsText(ownBox *testBox) {
 	waitForDraftText()
 	p.waitForJSCondition("its script has run", `document.querySelector(".editor.simple")`)
 	p.checkPage("site-logged-out")
-	evalJS[bool](p, `fetch("/login", {method: "POST", body: new URLSearchParams({login: "anna", password: "`+annaPassword+`"})}).then((answer) => answer.ok)`) // as in another tab
+	evalJS[bool](p, `fetch("/login", {method: "POST", body: new URLSearchParams({login: "anna", password: "`+annaPassword+`"})}).then((answer) => answer.ok)`) // log in as if in another tab
 	p.tap("Save")
 	p.waitForText("It is saved in the draft.")
 }
 
-// uploadSiteFolderAndZip from her desk: a folder for a new one, and a ZIP for its next version.
+// uploadSiteFolderAndZip uploads from a desktop: first a folder as a new site, then a ZIP file as
+// its next version.
 func (p *phoneBrowser) uploadSiteFolderAndZip(ownBox *testBox) {
 	p.t.Helper()
 	dir := p.t.TempDir()
@@ -120,7 +123,8 @@ func (p *phoneBrowser) uploadSiteFolderAndZip(ownBox *testBox) {
 	p.waitForText("We sing louder")
 }
 
-// uploadSiteSource drops a file or a folder on the page; without scripts it is chosen in a field.
+// uploadSiteSource drops a file or folder onto the page. Without JavaScript, it selects the path in
+// the given form field instead.
 func (p *phoneBrowser) uploadSiteSource(path, field string) {
 	p.t.Helper()
 	if p.noJS {
@@ -136,7 +140,8 @@ func (p *phoneBrowser) uploadSiteSource(path, field string) {
 	}
 }
 
-// checkSitePages opens the other pages of sites, and the fullest ones in German.
+// checkSitePages checks the remaining pages for managing sites, and checks the most crowded ones in
+// German too.
 func (p *phoneBrowser) checkSitePages(ownBox *testBox) {
 	p.t.Helper()
 	p.navigate(ownBox.URL() + siteAdminPath + "/who")

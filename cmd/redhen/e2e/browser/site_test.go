@@ -19,8 +19,10 @@ const (
 	sitePublicPath = "/~fresh-eggs/"
 )
 
-// createAndPublishSite is the core of the story of a site, which the first hour has too: she makes one in three taps, her friend
-// opens it at his house, a stranger after one more, and a change is published and undone. The friend is logged in there.
+// createAndPublishSite is the core of the site scenario, and is also part of the first-hour
+// scenario. The user creates a site in three taps, and her friend opens it at his house. After one
+// more tap, an anonymous visitor can open it too. Then a change is published and undone. The friend
+// must be logged in at the house other.
 func (p *phoneBrowser) createAndPublishSite(ownBox *testBox, friend *phoneBrowser, other *testBox) {
 	p.t.Helper()
 	start := time.Now()
@@ -47,7 +49,8 @@ func (p *phoneBrowser) createAndPublishSite(ownBox *testBox, friend *phoneBrowse
 	p.publishAndUndo(other, "Six for two coins.")
 }
 
-// createSite counts the taps and the seconds from "New site" until a friend has it open.
+// createSite creates a site, and counts the taps and seconds from "New site" until a friend has the
+// site open.
 func (p *phoneBrowser) createSite(friend *phoneBrowser) {
 	p.t.Helper()
 	taps, start := 0, time.Now()
@@ -56,7 +59,7 @@ func (p *phoneBrowser) createSite(friend *phoneBrowser) {
 	p.waitForText("Touch what it should look like")
 	taps++
 	p.runActions("touch the field", chromedp.Click("#f-title", chromedp.NodeVisible))
-	p.runActions("type the name", chromedp.KeyEvent(siteTitle+"\r")) // into whatever has the focus
+	p.runActions("type the name", chromedp.KeyEvent(siteTitle+"\r")) // types into whichever element has the focus
 	tap("One page")
 	if friend.noJS {
 		p.waitForText("Your site is up.")
@@ -69,7 +72,8 @@ func (p *phoneBrowser) createSite(friend *phoneBrowser) {
 	testtier.CheckLimit(p.t, "new site at a friend", time.Since(start), 10*time.Second)
 }
 
-// publishAndUndo is seen by strangers at another house.
+// publishAndUndo publishes the draft and then undoes that. It checks that anonymous visitors at
+// another house see each step.
 func (p *phoneBrowser) publishAndUndo(other *testBox, text string) {
 	p.t.Helper()
 	isVisible := func() bool { return strings.Contains(fetchSiteAnonymously(p, other), text) }
@@ -84,7 +88,7 @@ func (p *phoneBrowser) publishAndUndo(other *testBox, text string) {
 	p.waitUntil("it is undone at the other house", func() bool { return !isVisible() })
 }
 
-// fetchSiteAnonymously is the site's first page for somebody without a cookie.
+// fetchSiteAnonymously returns the front page of the site as a visitor without cookies receives it.
 func fetchSiteAnonymously(p *phoneBrowser, at *testBox) string {
 	p.t.Helper()
 	res, err := http.Get(at.URL() + sitePublicPath)

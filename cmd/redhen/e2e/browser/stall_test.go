@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// logInThroughProxy is Anna, logged in at her box over a line that can fall silent or break.
+// logInThroughProxy logs Anna in at her box through a proxy that can stall or break the connection.
 func logInThroughProxy(t testing.TB) (*phoneBrowser, *flakyProxy, *testBox) {
 	t.Helper()
 	box := newTestBox(t, t.TempDir(), "mill")
@@ -21,8 +21,9 @@ func logInThroughProxy(t testing.TB) (*phoneBrowser, *flakyProxy, *testBox) {
 	return p, l, box
 }
 
-// TestPage_ReportsUnresponsiveBox: when the box falls silent, the page says so within ten
-// seconds, is quiet when it speaks again, and says of a form that it is still under way.
+// TestPage_ReportsUnresponsiveBox checks that the page reports an unresponsive box within ten
+// seconds, and removes the message when the box responds again. For a submitted form, the page must
+// say that the request is still in progress.
 func TestPage_ReportsUnresponsiveBox(t *testing.T) {
 	p, l, _ := logInThroughProxy(t)
 	p.showBoxInvite()
@@ -30,23 +31,24 @@ func TestPage_ReportsUnresponsiveBox(t *testing.T) {
 	l.setStalled(true)
 	start := time.Now()
 	p.waitForText(stalledMessage)
-	if took := time.Since(start); took > 30*time.Second { // ten, on a machine with nothing else to do
+	if took := time.Since(start); took > 30*time.Second { // ten seconds on an otherwise idle machine
 		t.Errorf("it is said after %v", took)
 	}
 	p.saveScreenshot("silent")
-	p.scanQRCode() // what is said does not hide what a friend's phone looks at
+	p.scanQRCode() // the message must not cover the QR code
 	l.setStalled(false)
 	p.waitForTextGone(stalledMessage)
 	p.navigate(l.URL() + "/connect/folder")
 	p.waitForText("A folder without an app")
 	p.fillFields("device", "laptop")
 	l.setStalled(true)
-	// The answer goes to another window, for a browser on its way to a page shows tests nothing.
+	// Send the response to another window, because a test cannot inspect a page while the browser
+	// navigates away from it.
 	evalJS[bool](p, `(f => { f.target = "_blank"; f.querySelector("button").click(); return true; })(document.querySelector("form[action='/me/devices']"))`)
 	p.waitForText("The box is still working on it.")
 }
 
-// waitForTextGone waits until the page does not show a text any more.
+// waitForTextGone waits until the page no longer contains the text.
 func (p *phoneBrowser) waitForTextGone(text string) {
 	p.t.Helper()
 	for deadline := time.Now().Add(pageTimeout); p.hasText(text); time.Sleep(100 * time.Millisecond) {
@@ -56,8 +58,8 @@ func (p *phoneBrowser) waitForTextGone(text string) {
 	}
 }
 
-// TestUpload_ReportsStallAndResumes: an upload whose box falls silent, or whose line breaks, is
-// never without words for longer than ten seconds, and then goes on by itself.
+// TestUpload_ReportsStallAndResumes checks that the page explains within ten seconds when an upload
+// stalls or its connection breaks. The upload must then resume automatically.
 func TestUpload_ReportsStallAndResumes(t *testing.T) {
 	p, l, box := logInThroughProxy(t)
 	path := filepath.Join(t.TempDir(), "film.mp4")
@@ -70,7 +72,7 @@ func TestUpload_ReportsStallAndResumes(t *testing.T) {
 	start := time.Now()
 	p.uploadFiles([]string{path})
 	p.waitForText("Waiting for the box. This goes on by itself")
-	if took := time.Since(start); took > 30*time.Second { // ten, on a machine with nothing else to do
+	if took := time.Since(start); took > 30*time.Second { // ten seconds on an otherwise idle machine
 		t.Errorf("it is said after %v", took)
 	}
 	p.saveScreenshot("stalled")

@@ -4,7 +4,8 @@ package browser
 
 import "testing"
 
-// TestRevokeAppPassword_OffersLogoutEverywhere: Anna shuts a phone out, logs out everywhere else, and stays logged in.
+// TestRevokeAppPassword_OffersLogoutEverywhere has Anna revoke the app password of a phone and then
+// log out everywhere else. She stays logged in on her own phone.
 func TestRevokeAppPassword_OffersLogoutEverywhere(t *testing.T) {
 	mill, p := newTestBox(t, t.TempDir(), "mill"), newPhoneBrowser(t, "Anna", "")
 	p.createCircle(mill)

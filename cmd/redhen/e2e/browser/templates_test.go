@@ -20,12 +20,12 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// singleSiteFiles is the files of one site, without a box around them.
+// singleSiteFiles provides the files of a single site to the renderer, without a box.
 type singleSiteFiles struct{ *space.FS }
 
 func (p singleSiteFiles) ReadOnlyView(site.Site) *space.FS { return p.FS }
 
-// serveSiteTemplate returns the address of a site that is a starter as it comes.
+// serveSiteTemplate serves an unmodified site template and returns its URL.
 func serveSiteTemplate(t testing.TB, id, title string, w *i18n.Translator) string {
 	store := spacetest.New(t)
 	into := space.New(space.Config{Store: store, Account: "maker"})
@@ -35,7 +35,7 @@ func serveSiteTemplate(t testing.TB, id, title string, w *i18n.Translator) strin
 			if err == nil && d.IsDir() {
 				_, err = into.Mkdir(t.Context(), path.Join(site.PublicDir, name), space.WriteOptions{})
 			} else if err == nil {
-				b, _ := fs.ReadFile(from, name) // it is in memory
+				b, _ := fs.ReadFile(from, name) // reads from memory
 				_, err = into.Put(t.Context(), path.Join(site.PublicDir, name), bytes.NewReader(b), space.PutOptions{})
 			}
 			return err
@@ -52,7 +52,9 @@ func serveSiteTemplate(t testing.TB, id, title string, w *i18n.Translator) strin
 	return server.URL + "/"
 }
 
-// TestPageTemplates_PassLayoutChecks judges the starters that are pages by day and by night, from a small phone to a wall, and on paper.
+// TestPageTemplates_PassLayoutChecks checks the site templates that consist of static pages. It
+// covers the light and dark colour schemes, screens from a small phone to a wall display, and
+// print.
 func TestPageTemplates_PassLayoutChecks(t *testing.T) {
 	p, german := newPhoneBrowser(t, "visitor", ""), i18n.ForLanguage("de")
 	for _, c := range []struct {

@@ -15,7 +15,8 @@ import (
 	"redhen/appliance/frontend/api"
 )
 
-// TestDesktop_DropsFolderAndOpensManyTabs: people drop whole folders, and never close a tab.
+// TestDesktop_DropsFolderAndOpensManyTabs checks two habits of desktop users: they drop entire
+// folders onto the page, and they never close a tab.
 func TestDesktop_DropsFolderAndOpensManyTabs(t *testing.T) {
 	box := newTestBox(t, t.TempDir(), "mill")
 	if err := box.CreateCircle(t.Context(), api.CreateCircleRequest{Circle: "Riverside", House: "Mill Lane", Box: "mill", Keeper: api.KeeperCredentials{Login: "anna", Password: annaPassword}}); err != nil {
@@ -25,7 +26,7 @@ func TestDesktop_DropsFolderAndOpensManyTabs(t *testing.T) {
 	p.logIn(box, "anna", annaPassword)
 	p.setDesktopMode(true)
 	p.dropFolder(box)
-	for range 8 { // a browser has six connections for all of them
+	for range 8 { // all tabs share the browser's six connections
 		ctx, cancel := chromedp.NewContext(p.ctx)
 		defer cancel()
 		if err := chromedp.Do(ctx); err != nil {
@@ -37,7 +38,7 @@ func TestDesktop_DropsFolderAndOpensManyTabs(t *testing.T) {
 	}
 }
 
-// dropFolder drags one from the disk onto the page: all that is in it arrives.
+// dropFolder drags a folder from the disk onto the page, and checks that everything in it arrives.
 func (p *phoneBrowser) dropFolder(at *testBox) {
 	p.t.Helper()
 	dir := filepath.Join(p.t.TempDir(), "Holiday")
@@ -59,7 +60,8 @@ func (p *phoneBrowser) dropFolder(at *testBox) {
 	}
 }
 
-// TestLayout_FitsGermanAndLongNames: longer words fit a phone, too; and a mistake is in sight.
+// TestLayout_FitsGermanAndLongNames checks that long German words and long names fit on a phone,
+// and that a form error is scrolled into view.
 func TestLayout_FitsGermanAndLongNames(t *testing.T) {
 	dir := t.TempDir()
 	mill, far := newTestBox(t, dir, "mill"), newTestBox(t, dir, "far")

@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// checkPaths logs in as "name:password", when that is given, and looks at pages.
+// checkPaths checks the pages at the space-separated paths. If credentials has the form
+// "name:password", it logs in first.
 func checkPaths(p *phoneBrowser, base, credentials, paths string) {
 	p.t.Helper()
 	if name, password, ok := strings.Cut(credentials, ":"); ok {

@@ -26,12 +26,13 @@ import (
 	"redhen/provision/ident"
 )
 
-// webxdcHost is one app without a box around it: at /=NAME/ for a person and at /=/ for strangers, in the sandbox or not.
+// webxdcHost serves a single webxdc app without a box, with or without the sandbox. A logged-in
+// user opens it at /=NAME/, and an anonymous visitor at /=/.
 type webxdcHost struct {
 	*spacetest.Store
 	url           string
 	server        atomic.Pointer[webxdc.Server]
-	dropResponses atomic.Bool // it keeps what is sent, and its answer is lost
+	dropResponses atomic.Bool // updates are stored, but the response is lost
 }
 
 func (s *webxdcHost) ReadOnlyView(site.Site) *space.FS { return s.VisitorDataView(site.Site{}, "") }
@@ -40,7 +41,8 @@ func (s *webxdcHost) VisitorDataView(_ site.Site, who ident.AccountID) *space.FS
 	return space.New(space.Config{Store: s.Store, Account: who})
 }
 
-// restart makes it another house, which has the same updates in the order of their times.
+// restart replaces the webxdc server. The new server acts like another house, which has the same
+// updates ordered by their times.
 func (s *webxdcHost) restart() { s.server.Store(webxdc.New(webxdc.Config{Sites: s}, render.New(s))) }
 
 func newWebxdcHost(t testing.TB, app fs.FS, sandbox bool, w *i18n.Translator) *webxdcHost {
@@ -50,9 +52,9 @@ func newWebxdcHost(t testing.TB, app fs.FS, sandbox bool, w *i18n.Translator) *w
 	if _, err := s.ReadOnlyView(site.Site{}).Mkdir(t.Context(), site.PublicDir, space.WriteOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	names, _ := fs.Glob(app, "*") // the pattern is a good one
+	names, _ := fs.Glob(app, "*") // the pattern is valid
 	for _, name := range names {
-		b, _ := fs.ReadFile(app, name) // it is in memory
+		b, _ := fs.ReadFile(app, name) // reads from memory
 		s.putOldFile(t, site.PublicDir+"/"+name, string(b))
 	}
 	id := ident.ShardID(rand.Uint64())
@@ -73,7 +75,7 @@ func newWebxdcHost(t testing.TB, app fs.FS, sandbox bool, w *i18n.Translator) *w
 	return s
 }
 
-// putOldFile stores a file of long ago.
+// putOldFile stores a file with a modification time far in the past.
 func (s *webxdcHost) putOldFile(t testing.TB, path, content string) {
 	files := s.ReadOnlyView(site.Site{})
 	dir, _ := space.Split(path)
@@ -86,10 +88,11 @@ func (s *webxdcHost) putOldFile(t testing.TB, path, content string) {
 	}
 }
 
-// footerNoticeJS is what webxdc.js says at the foot of the page.
+// footerNoticeJS evaluates to the notice that webxdc.js shows at the bottom of the page.
 const footerNoticeJS = `(document.querySelector("redhen-notices")?.shadowRoot.querySelector(".foot").innerText ?? "")`
 
-// waitForJSValue waits until an expression has a value, also through a new page.
+// waitForJSValue waits until a JavaScript expression has the wanted value. It keeps waiting across
+// navigations.
 func (p *phoneBrowser) waitForJSValue(expression, want string) {
 	p.t.Helper()
 	for deadline := time.Now().Add(pageTimeout / 4); ; time.Sleep(50 * time.Millisecond) {
@@ -108,7 +111,7 @@ func (p *phoneBrowser) waitForNotice(text string) {
 	p.waitForJSValue(fmt.Sprintf("%s.includes(%q) || %[1]s", footerNoticeJS, text), "true")
 }
 
-// submitEntries types into the field of a starter, and sends it.
+// submitEntries types each text into the input field of a site template, and submits it.
 func (p *phoneBrowser) submitEntries(texts ...string) {
 	p.t.Helper()
 	for _, text := range texts {
@@ -116,13 +119,13 @@ func (p *phoneBrowser) submitEntries(texts ...string) {
 	}
 }
 
-// toggleListItem touches a line of a starter's list.
+// toggleListItem taps the checkbox of an item in the list of a site template.
 func (p *phoneBrowser) toggleListItem(text string) {
 	p.t.Helper()
 	p.runActions("tick "+text, chromedp.Click(fmt.Sprintf("//li/label[contains(., %q)]", text), chromedp.NodeVisible))
 }
 
-// answerNamePrompt answers the question for it.
+// answerNamePrompt answers the prompt for the visitor's name.
 func (p *phoneBrowser) answerNamePrompt(name string) {
 	p.t.Helper()
 	const field = `document.querySelector("redhen-notices").shadowRoot.activeElement`
@@ -131,7 +134,8 @@ func (p *phoneBrowser) answerNamePrompt(name string) {
 	evalJS[bool](p, fmt.Sprintf("%s.value = %q, %[1]s.form.requestSubmit(), true", field, name))
 }
 
-// cachingAppHTML is an app that keeps what it has worked out, and asks only for what came since.
+// cachingAppHTML is an app that caches its computed state and requests only the updates that came
+// after it.
 const cachingAppHTML = `<!doctype html><meta name="viewport" content="width=device-width"><script src="webxdc.js"></script><body><script>
   const self = webxdc.selfName;
   let ready = false;
@@ -168,7 +172,7 @@ func TestWebxdc_DeliversEachUpdateOnce(t *testing.T) {
 		send("e")
 		p.waitForNotice("Not sent yet")
 		p.saveScreenshot("shared-not-sent")
-		if !sandbox { // there the browser asks before it leaves
+		if !sandbox { // in the sandbox, the browser asks before leaving the page
 			p.runActions("reload", chromedp.Reload())
 		}
 		s.dropResponses.Store(false)
@@ -191,7 +195,8 @@ func TestWebxdc_DeliversEachUpdateOnce(t *testing.T) {
 	}
 }
 
-// countOutcomesJS has the page's own share take all updates of the site in many orders, and returns how many outcomes that has.
+// countOutcomesJS feeds all updates of the site to the page's share function in many random orders.
+// It evaluates to the number of distinct results.
 const countOutcomesJS = `webxdc.getAllUpdates().then((all) => {
   const real = webxdc, outcomes = new Set();
   for (let turn = 0; turn < 50; turn++) {

@@ -1,5 +1,5 @@
-// Package chromium starts real browsers for tests, also on machines that are slow, run
-// as root, or have little shared memory.
+// Package chromium starts real Chromium browsers for tests. It also works on machines that are
+// slow, run as root, or have little shared memory.
 package chromium
 
 import (
@@ -17,14 +17,14 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// How a browser is started.
+// Limits for starting a browser.
 const (
-	startTimeout     = 2 * time.Minute // for one start
-	maxStartAttempts = 3               // a browser that dies or hangs at its start is no news about a page
+	startTimeout     = 2 * time.Minute // for one attempt
+	maxStartAttempts = 3               // a crash or hang at startup says nothing about the page under test
 )
 
-// Start starts a browser with a profile of its own and returns its context, which lives
-// until the test ends. Nothing of it is left then, no process and no file.
+// Start starts a browser with its own profile and returns the browser's context, which lives until
+// the test ends. All processes and files of the browser are removed at that point.
 func Start(t testing.TB, options ...chromedp.ExecAllocatorOption) context.Context {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "redhen-browser-")
@@ -44,7 +44,8 @@ func Start(t testing.TB, options ...chromedp.ExecAllocatorOption) context.Contex
 	return ctx
 }
 
-// startWithRetries tries so many times, each with a fresh profile in dir.
+// startWithRetries makes up to the given number of attempts to start a browser. Each attempt uses a
+// fresh profile directory, named dir plus a numeric suffix.
 func startWithRetries(dir string, attempts int, options ...chromedp.ExecAllocatorOption) (ctx context.Context, stop func(), err error) {
 	var failures []error
 	for n := range attempts {
@@ -57,6 +58,8 @@ func startWithRetries(dir string, attempts int, options ...chromedp.ExecAllocato
 	return nil, nil, errors.Join(failures...)
 }
 
+// startOnce makes one attempt to start a browser with its profile in dir. It returns the browser's
+// context and a function that stops the browser.
 func startOnce(dir string, options ...chromedp.ExecAllocatorOption) (context.Context, func(), error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, nil, err

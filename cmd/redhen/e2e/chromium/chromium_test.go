@@ -9,7 +9,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// Rule: a browser that dies at its start is started again, and in the end says why.
+// TestStart_RetriesCrashedBrowser checks that a browser that exits at startup is started again, and
+// that the final error includes its output.
 func TestStart_RetriesCrashedBrowser(t *testing.T) {
 	dir := t.TempDir()
 	program := filepath.Join(dir, "program")

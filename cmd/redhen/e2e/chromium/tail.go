@@ -2,13 +2,14 @@ package chromium
 
 import "sync"
 
-// tailBuffer keeps the end of what is written to it. It is safe for concurrent use.
+// tailBuffer is an [io.Writer] that retains only the last bytes written to it. It is safe for
+// concurrent use.
 type tailBuffer struct {
-	mu  sync.Mutex // guards end
+	mu  sync.Mutex // guards buf
 	buf []byte
 }
 
-// Write never fails.
+// Write appends b and discards the oldest bytes beyond the limit. It never fails.
 func (t *tailBuffer) Write(b []byte) (int, error) {
 	const maxBytes = 2000
 	t.mu.Lock()
@@ -18,7 +19,7 @@ func (t *tailBuffer) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// String is what was kept.
+// String returns the retained bytes.
 func (t *tailBuffer) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()

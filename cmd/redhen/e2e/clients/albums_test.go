@@ -23,14 +23,15 @@ import (
 	"redhen/provision/testtier"
 )
 
-// keeperSession is the keeper anna at the pages of her box.
+// keeperSession is the keeper anna, logged in to the web UI of her box.
 type keeperSession struct {
 	t             testing.TB
 	baseURL       string
 	httpClient    *http.Client
-	userAccountID string // the account of the person
+	userAccountID string // the account ID of the test user
 }
 
+// newKeeperSession logs anna in and waits until she can share an album with the test user.
 func (c *testCircle) newKeeperSession(t testing.TB) *keeperSession {
 	jar, _ := cookiejar.New(nil) // never fails
 	h := &keeperSession{t: t, baseURL: c.boxes[0].URL(), httpClient: &http.Client{Jar: jar, Timeout: waitTimeout}}
@@ -47,14 +48,15 @@ func (c *testCircle) newKeeperSession(t testing.TB) *keeperSession {
 	return h
 }
 
-// submit sends a form, or opens a page without one, and returns the page to which that leads and its path.
+// submit posts a form, or gets the page if form is nil. It follows redirects and returns the
+// resulting page and its path.
 func (h *keeperSession) submit(path string, form url.Values) (page, finalPath string) {
 	h.t.Helper()
 	method := http.MethodPost
 	if form == nil {
 		method = http.MethodGet
 	}
-	r, _ := http.NewRequestWithContext(h.t.Context(), method, h.baseURL+path, strings.NewReader(form.Encode())) // the address is good
+	r, _ := http.NewRequestWithContext(h.t.Context(), method, h.baseURL+path, strings.NewReader(form.Encode())) // the URL is valid
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	r.Header.Set("Origin", h.baseURL)
 	resp, err := h.httpClient.Do(r)
@@ -69,13 +71,15 @@ func (h *keeperSession) submit(path string, form url.Values) (page, finalPath st
 	return string(b), resp.Request.URL.Path
 }
 
-// createSharedAlbum makes an album to which the person may add, and returns the address of its people.
+// createSharedAlbum creates an album to which the test user may add files. It returns the path of
+// the page that lists the album's members.
 func (h *keeperSession) createSharedAlbum(title string) string {
 	_, at := h.submit("/albums/show", url.Values{"title": {title}, "who": {h.userAccountID}, "may-" + h.userAccountID: {"add"}})
 	return at + "/people"
 }
 
-// setAlbumPermission gives the person another right; none takes her out.
+// setAlbumPermission changes the test user's permission on an album. An empty permission removes
+// her from the album.
 func (h *keeperSession) setAlbumPermission(membersPath, oldPermission, newPermission string) {
 	form := url.Values{"what": {"people"}, "was": {h.userAccountID + " " + oldPermission}, "may-" + h.userAccountID: {newPermission}}
 	if newPermission != "" {
@@ -84,7 +88,8 @@ func (h *keeperSession) setAlbumPermission(membersPath, oldPermission, newPermis
 	h.submit(membersPath, form)
 }
 
-// TestAlbums_SyncAcrossHousesAndClients has two people at two houses keep one album in step, and use it by WebDAV.
+// TestAlbums_SyncAcrossHousesAndClients has two users at two houses sync one album, and access it
+// over WebDAV.
 func TestAlbums_SyncAcrossHousesAndClients(t *testing.T) {
 	t.Parallel()
 	c := newCircle(t, 3)
@@ -116,12 +121,12 @@ func (c *testCircle) checkAlbumSync(t testing.TB, program string) {
 			t.Fatalf("%s: anna has %v, mia %v; want %q", what, albumFiles(anna), albumFiles(mia), names)
 		}
 	}
-	syncBothTwice := func() { // what is refused fails a run
+	syncBothTwice := func() { // a run fails when the box rejects a change
 		for _, l := range []*syncLaptop{anna, mia, anna, mia} {
 			_, _ = l.trySync()
 		}
 	}
-	anna.writeFile("own.txt", 1, 100) // an app asks before it removes a last file
+	anna.writeFile("own.txt", 1, 100) // the app asks before it deletes the last file
 	mia.writeFile("own.txt", 2, 100)
 	anna.mustSync()
 	mia.mustSync()
@@ -156,7 +161,7 @@ func (c *testCircle) checkAlbumSync(t testing.TB, program string) {
 	mia.mustSync()
 	anna.must(os.Rename(anna.localPath(dir), anna.localPath("mine now")))
 	syncBothTwice()
-	if program != "nextcloudcmd" { // that one does it by itself
+	if program != "nextcloudcmd" { // nextcloudcmd renames it back by itself
 		anna.must(os.Rename(anna.localPath("mine now"), anna.localPath(dir)))
 	}
 	anna.mustSync()
@@ -206,7 +211,7 @@ func (c *testCircle) checkAlbumOverWebDAV(t *testing.T) {
 		t.Errorf("%v\n%s", err, out)
 	}
 
-	obscured, _ := runProgram(t, home, c.appPassword, testtier.RequireTool(t, "rclone"), "obscure", "-") // a wrong one shows
+	obscured, _ := runProgram(t, home, c.appPassword, testtier.RequireTool(t, "rclone"), "obscure", "-") // a wrong result fails the steps below
 	rclone := func(command, root string, args ...string) string {
 		t.Helper()
 		remote := fmt.Sprintf(":webdav,url=%q,user=%s,pass=%s:", c.boxes[0].URL()+root, testUser, strings.TrimSpace(obscured))
@@ -216,13 +221,14 @@ func (c *testCircle) checkAlbumOverWebDAV(t *testing.T) {
 		}
 		return out
 	}
-	rclone("sync", "/remote.php/webdav", t.TempDir()) // makes her own files equal to none
+	rclone("sync", "/remote.php/webdav", t.TempDir()) // syncing an empty folder deletes her own files
 	if out := rclone("lsf", "/dav", "-R"); !strings.Contains(out, "Trip- Rome/one.txt\n") || !strings.Contains(out, "Trip- Rome/two.txt\n") || strings.Contains(out, "mia/own.txt") {
 		t.Errorf("rclone lists:\n%s", out)
 	}
 }
 
-// checkAlbumWhilePartitioned has a house that cannot vouch for an album: the apps leave that as it is, and go on with the rest.
+// checkAlbumWhilePartitioned syncs with a partitioned house that cannot confirm that its copy of an
+// album is current. The apps must leave the album unchanged and continue to sync everything else.
 func (c *testCircle) checkAlbumWhilePartitioned(t *testing.T) {
 	c.newKeeperSession(t).createSharedAlbum("Snow")
 	const dir = "Snow (anna)"
@@ -231,7 +237,7 @@ func (c *testCircle) checkAlbumWhilePartitioned(t *testing.T) {
 	for _, l := range laptops {
 		l.mustSync()
 		l.mustSync()
-		l.resetCookieJar() // started anew, it has no mark of the album
+		l.resetCookieJar() // after a restart, the app has no read token for the album
 		l.mustSync()
 	}
 	if code, text := c.appRequest(t, 0, testUser, c.appPassword, "PUT", "/dav/Snow/second.jpg"); code != http.StatusCreated {
@@ -279,7 +285,7 @@ func (c *testCircle) checkHundredAlbums(t testing.TB) {
 	l := c.newLaptop(t, "nextcloudcmd", 1, "")
 	l.resetCookieJar()
 	l.syncUntilSuccess()
-	l.syncUntilSuccess() // a new space changes once by itself
+	l.syncUntilSuccess() // a new space changes once on its own
 	if idle := l.mustSync(); idle.countPrefix("PROPFIND ") != 1 {
 		t.Errorf("a run without changes: %q", idle)
 	}

@@ -22,10 +22,11 @@ import (
 	"redhen/provision/testtier"
 )
 
-// modTimeForSeed is the time of the file that is drawn from a seed.
+// modTimeForSeed returns the modification time of the file that is generated from seed.
 func modTimeForSeed(seed uint64) time.Time { return time.Unix(1_000_000_000+int64(seed)*100, 0) }
 
-// TestSyncApps_WorkAcrossHousesAndHouseLoss has the programs of Nextcloud and ownCloud, and rclone, use three houses; then two of those are lost.
+// TestSyncApps_WorkAcrossHousesAndHouseLoss has the Nextcloud and ownCloud clients and rclone use
+// three houses. Then two of the houses are lost.
 func TestSyncApps_WorkAcrossHousesAndHouseLoss(t *testing.T) {
 	t.Parallel()
 	c := newCircle(t, 3)
@@ -47,7 +48,7 @@ func TestSyncApps_WorkAcrossHousesAndHouseLoss(t *testing.T) {
 
 func BenchmarkSyncAfterFire(b *testing.B) { newCircle(b, 3).checkSyncAfterHouseLoss(b) }
 
-// checkTwoLaptopSync keeps one folder in step at two houses.
+// checkTwoLaptopSync keeps one folder in sync between two laptops at different houses.
 func (c *testCircle) checkTwoLaptopSync(t testing.TB, program string) {
 	c.makeFolder(t, program)
 	a, b := c.newLaptop(t, program, 0, program), c.newLaptop(t, program, 1, program)
@@ -86,7 +87,7 @@ func (c *testCircle) checkTwoLaptopSync(t testing.TB, program string) {
 		t.Errorf("a file and a folder were renamed: want two MOVEs and no bytes:\n%q\n%q", up, down)
 	}
 
-	b.mustSync() // after its own changes a program lists the changed folders once more
+	b.mustSync() // after its own changes, a client lists the changed folders once more
 	if idle := b.mustSync(); idle.countPrefix("PROPFIND ") != 1 || len(idle) > 4 {
 		t.Errorf("a run without changes: %q; want one list among four requests", idle)
 	}
@@ -106,9 +107,9 @@ func (c *testCircle) checkTwoLaptopSync(t testing.TB, program string) {
 	}
 }
 
-// checkRcloneVendor sends a folder to one house, and fetches it from another.
+// checkRcloneVendor uploads a folder to one house with rclone and downloads it from another.
 func (c *testCircle) checkRcloneVendor(t testing.TB, vendor, root string) {
-	rclone, src := testtier.RequireTool(t, "rclone"), c.newLaptop(t, "nextcloudcmd", 0, "") // for its folder
+	rclone, src := testtier.RequireTool(t, "rclone"), c.newLaptop(t, "nextcloudcmd", 0, "") // only its folder is used
 	obscured, err := runProgram(t, src.homeDir, c.appPassword, rclone, "obscure", "-")
 	src.must(err)
 	remoteFor := func(i int) string {
@@ -138,21 +139,22 @@ func (c *testCircle) checkRcloneVendor(t testing.TB, vendor, root string) {
 	}
 }
 
-// appRequest asks box i as an app does.
+// appRequest sends a request with basic authentication to box i, as an app does.
 func (c *testCircle) appRequest(t testing.TB, i int, login, secret, method, path string) (code int, text string) {
 	t.Helper()
-	r, _ := http.NewRequestWithContext(c.ctx, method, c.boxes[i].URL()+path, nil) // the address is good
+	r, _ := http.NewRequestWithContext(c.ctx, method, c.boxes[i].URL()+path, nil) // the URL is valid
 	r.SetBasicAuth(login, secret)
 	resp, err := http.DefaultClient.Do(r)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
-	b, _ := io.ReadAll(resp.Body) // a short one is found wrong
+	b, _ := io.ReadAll(resp.Body) // a truncated body fails the caller's check
 	return resp.StatusCode, string(b)
 }
 
-// checkAppPasswordRevocation has a password that is good at every house, until it is ended at one.
+// checkAppPasswordRevocation checks that an app password is valid at every house until it is
+// revoked at one of them.
 func (c *testCircle) checkAppPasswordRevocation(t *testing.T) {
 	_, text := c.appRequest(t, 0, testUser, testPassword, "GET", "/ocs/v2.php/core/getapppassword")
 	secret := regexp.MustCompile(`hen-[0-9a-z-]+`).FindString(text)
@@ -172,14 +174,15 @@ func (c *testCircle) checkAppPasswordRevocation(t *testing.T) {
 	waitForCode(2, http.StatusUnauthorized)
 }
 
-// checkJoinNotification is told to the keeper's app, and to nobody else's.
+// checkJoinNotification checks that a box's request to join is announced to the keeper's app, and
+// to no other user's app.
 func (c *testCircle) checkJoinNotification(t *testing.T) {
 	fresh := startUnclaimedBoxes(t, t.TempDir(), 1).boxes[0]
 	ticket, err := c.boxes[0].InviteBox(c.ctx, api.InviteBoxRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	go fresh.JoinCircle(t.Context(), api.JoinRequest{Ticket: ticket.Text, House: "Hill Farm", Box: "lark", Keeper: api.KeeperCredentials{Login: "dora", Password: testPassword}}, func(api.JoinProgress) {}) // until the test ends
+	go fresh.JoinCircle(t.Context(), api.JoinRequest{Ticket: ticket.Text, House: "Hill Farm", Box: "lark", Keeper: api.KeeperCredentials{Login: "dora", Password: testPassword}}, func(api.JoinProgress) {}) // runs until the test ends
 	const list = "/ocs/v2.php/apps/notifications/api/v2/notifications?format=json"
 	c.eventually("the keeper's app hears of it", func(context.Context) error {
 		if _, text := c.appRequest(t, 0, "anna", testPassword, "GET", list); !strings.Contains(text, "Hill Farm") || !strings.Contains(text, c.boxes[0].URL()+"/invite/box") {
@@ -192,7 +195,8 @@ func (c *testCircle) checkJoinNotification(t *testing.T) {
 	}
 }
 
-// checkListingXMLPrefixes reads a list as the iPhone does: by its letters.
+// checkListingXMLPrefixes checks the literal text of a directory listing, because the iPhone app
+// matches the text instead of resolving XML namespaces.
 func (c *testCircle) checkListingXMLPrefixes(t *testing.T) {
 	code, text := c.appRequest(t, 1, testUser, c.appPassword, "PROPFIND", "/remote.php/dav/files/"+testUser+"/")
 	head, responses, _ := strings.Cut(text, "<d:response>")
@@ -201,7 +205,8 @@ func (c *testCircle) checkListingXMLPrefixes(t *testing.T) {
 	}
 }
 
-// checkSyncAfterHouseLoss burns the house behind the address; then the address leads to a house that is alone, and lacks a photo.
+// checkSyncAfterHouseLoss kills the house behind the proxy and checks that syncing resumes at
+// another house. Then the proxy points to a house that is partitioned and lacks a photo.
 func (c *testCircle) checkSyncAfterHouseLoss(t testing.TB) {
 	c.makeFolder(t, "fire")
 	l := c.newLaptop(t, "nextcloudcmd", 0, "fire")
@@ -238,8 +243,9 @@ func (c *testCircle) checkSyncAfterHouseLoss(t testing.TB) {
 	l.wantFiles("with two houses together", localFiles)
 }
 
-// TestSyncApps_ReuploadAfterPartitionedHouseIsLost: a laptop sends a photo to a house that is alone, which then burns. The
-// laptop has the only copy, and sends it again, whether the app was closed in between or not.
+// TestSyncApps_ReuploadAfterPartitionedHouseIsLost has a laptop upload a photo to a partitioned
+// house, which is then lost. The laptop has the only remaining copy and must upload it again,
+// whether or not the app was restarted in between.
 func TestSyncApps_ReuploadAfterPartitionedHouseIsLost(t *testing.T) {
 	t.Parallel()
 	c := newCircle(t, 3)

@@ -15,7 +15,8 @@ import (
 	"redhen/provision/testtier"
 )
 
-// TestCalendarsAndContacts_SyncWithVdirsyncer has vdirsyncer keep what khal and khard write in step at two houses, given only their bare addresses.
+// TestCalendarsAndContacts_SyncWithVdirsyncer has vdirsyncer sync the events and contacts that khal
+// and khard write between two houses. vdirsyncer is given only the base URL of each box.
 func TestCalendarsAndContacts_SyncWithVdirsyncer(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"vdirsyncer", "khal", "khard"} {
@@ -25,7 +26,7 @@ func TestCalendarsAndContacts_SyncWithVdirsyncer(t *testing.T) {
 	a, b := c.newVdirsyncerClient(t, 0), c.newVdirsyncerClient(t, 1)
 	syncBoth := func(what string, from, to *vdirsyncerClient, files int) {
 		t.Helper()
-		from.runTool("", "vdirsyncer", "sync", "--force-delete") // also the last of a folder
+		from.runTool("", "vdirsyncer", "sync", "--force-delete") // allow deleting the last item of a collection
 		to.runTool("", "vdirsyncer", "sync", "--force-delete")
 		if diff := cmp.Diff(from.fileHashes(), to.fileHashes()); diff != "" || len(to.fileHashes()) != files {
 			t.Fatalf("%s: %d files, want %d (-sent +got):\n%s", what, len(to.fileHashes()), files, diff)
@@ -49,13 +50,15 @@ func TestCalendarsAndContacts_SyncWithVdirsyncer(t *testing.T) {
 	syncBoth("a removed event", a, b, 1)
 }
 
-// vdirsyncerClient is a computer with the three programs. They keep a file for each event and card, in a folder for each collection.
+// vdirsyncerClient is a computer with vdirsyncer, khal and khard. These programs store each event
+// and vCard in a file, with one folder for each collection.
 type vdirsyncerClient struct {
 	t                testing.TB
 	dataDir, homeDir string
 }
 
-// newVdirsyncerClient sets one up for box i, and has it find the person's calendars and address books there.
+// newVdirsyncerClient configures a computer for box i, and has it discover the test user's
+// calendars and address books there.
 func (c *testCircle) newVdirsyncerClient(t testing.TB, i int) *vdirsyncerClient {
 	d := &vdirsyncerClient{t, t.TempDir(), t.TempDir()}
 	pairs := fmt.Sprintf("[general]\nstatus_path = %q\n", filepath.Join(d.homeDir, "status"))
@@ -86,7 +89,7 @@ password = %[7]q
 		d.must(os.MkdirAll(filepath.Join(d.homeDir, filepath.Dir(name)), 0o755))
 		d.must(os.WriteFile(filepath.Join(d.homeDir, name), []byte(text), 0o600))
 	}
-	d.runTool("y\ny\n", "vdirsyncer", "discover") // yes, make the two folders here
+	d.runTool("y\ny\n", "vdirsyncer", "discover") // confirm creating the two local folders
 	return d
 }
 
@@ -108,17 +111,18 @@ func (d *vdirsyncerClient) runTool(stdin, program string, args ...string) string
 
 func (d *vdirsyncerClient) fileHashes() map[string]fileHash { return hashLocalTree(d.t, d.dataDir) }
 
-// onlyItemPath returns the path of the one event or card.
+// onlyItemPath returns the path of the only event or vCard.
 func (d *vdirsyncerClient) onlyItemPath(kind string) string {
 	d.t.Helper()
-	all, _ := filepath.Glob(filepath.Join(d.dataDir, kind, "Personal", "*")) // the pattern is good
+	all, _ := filepath.Glob(filepath.Join(d.dataDir, kind, "Personal", "*")) // the pattern is valid
 	if len(all) != 1 {
 		d.t.Fatalf("%s: %q, want one", kind, all)
 	}
 	return all[0]
 }
 
-// editItem changes a word, as the editor does that khal and khard would open.
+// editItem replaces a word in the only event or vCard, as the editor that khal and khard open
+// would.
 func (d *vdirsyncerClient) editItem(kind, old, replacement string) {
 	d.t.Helper()
 	text, err := os.ReadFile(d.onlyItemPath(kind))

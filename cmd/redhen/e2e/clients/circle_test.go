@@ -21,36 +21,37 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(boxproc.RunTestsWithProgram(m.Run)) }
 
-// Patience with slow machines. Tests that state a bound have one of their own.
+// These timeouts are generous because some machines are slow. Tests that assert a time limit define
+// their own.
 const (
 	waitTimeout      = 3 * time.Minute
-	clientRunTimeout = 8 * time.Minute // for one run of a program, with a thousand files
-	deadlineMargin   = time.Minute     // before go test ends all: then tests end by themselves, and say where they are
+	clientRunTimeout = 8 * time.Minute // for one run of a client with a thousand files
+	deadlineMargin   = time.Minute     // tests stop this long before the go test deadline, to report where they are
 	pollInterval     = 100 * time.Millisecond
 )
 
-// The person whose files the tests write: an account without a box.
+// The user whose files the tests write. The account does not own a box.
 const (
 	testUser     = "mia"
 	testPassword = "mia likes good eggs"
 )
 
-// testCircle is a circle of boxes on this machine, each in a house of its own.
+// testCircle is a circle of boxes on this machine, each in its own house.
 type testCircle struct {
 	t     testing.TB
-	ctx   context.Context // ends with the test, or a while before go test runs out of time
+	ctx   context.Context // ends with the test, or shortly before go test times out
 	dir   string
 	boxes []*boxproc.Box
 
-	appPassword string // the person's device password, for programs
+	appPassword string // of the test user
 }
 
-// houseNames are those of the boxes, in order.
+// houseNames returns the names of the houses, in the order of the boxes.
 func houseNames() []string { return []string{"Mill Lane", "Oak Street", "Elm Road"} }
 
 func boxNames() []string { return []string{"hen", "finch", "wren"} }
 
-// newCircle founds a circle of n boxes and waits until it says that all is safe.
+// newCircle creates a circle of n boxes and waits until it reports that everything is replicated.
 func newCircle(t testing.TB, n int) *testCircle {
 	t.Helper()
 	c := startUnclaimedBoxes(t, t.TempDir(), n)
@@ -59,7 +60,7 @@ func newCircle(t testing.TB, n int) *testCircle {
 	return c
 }
 
-// startUnclaimedBoxes starts fresh boxes with states below dir.
+// startUnclaimedBoxes starts n unclaimed boxes with their state directories under dir.
 func startUnclaimedBoxes(t testing.TB, dir string, n int) *testCircle {
 	t.Helper()
 	c := &testCircle{t: t, ctx: contextBeforeDeadline(t), dir: dir, boxes: make([]*boxproc.Box, n)}
@@ -74,7 +75,8 @@ func startUnclaimedBoxes(t testing.TB, dir string, n int) *testCircle {
 	return c
 }
 
-// contextBeforeDeadline is the context of a test that ends early enough to say where the test is.
+// contextBeforeDeadline returns a test context that expires shortly before the deadline of go test.
+// The test then still has time to report what it was waiting for.
 func contextBeforeDeadline(t testing.TB) context.Context {
 	t.Helper()
 	test, ok := t.(*testing.T)
@@ -90,8 +92,8 @@ func contextBeforeDeadline(t testing.TB) context.Context {
 	return ctx
 }
 
-// stopAndCheckLogs ends all boxes, looks for what the race detector said, and, when the test
-// failed, shows the end of every log.
+// stopAndCheckLogs stops all boxes and searches their logs for data races, panics and fatal errors.
+// If the test has failed, it prints the end of every log.
 func (c *testCircle) stopAndCheckLogs() {
 	boxproc.StopAll(c.boxes...)
 	for _, b := range c.boxes {
@@ -113,7 +115,7 @@ func (c *testCircle) stopAndCheckLogs() {
 	}
 }
 
-// bootstrap makes one circle of the boxes, with the person's account.
+// bootstrap joins the boxes into one circle, and creates the test user's account and app password.
 func (c *testCircle) bootstrap() {
 	c.t.Helper()
 	keepers := []string{"anna", "bela", "cleo"}
@@ -144,7 +146,7 @@ func (c *testCircle) bootstrap() {
 	c.appPassword = device.Password
 }
 
-// restartBox starts a box that ended on the state and the ports that it had.
+// restartBox restarts a stopped box with its previous state and ports.
 func (c *testCircle) restartBox(i int) {
 	c.t.Helper()
 	b, err := boxproc.Start(c.ctx, c.boxes[i].Config)
@@ -154,7 +156,7 @@ func (c *testCircle) restartBox(i int) {
 	c.boxes[i] = b
 }
 
-// statusReport asks a box how everything is.
+// statusReport returns the status report of box i.
 func (c *testCircle) statusReport(i int) status.Report {
 	c.t.Helper()
 	r, err := c.boxes[i].Status(c.ctx)
@@ -164,7 +166,8 @@ func (c *testCircle) statusReport(i int) status.Report {
 	return r
 }
 
-// waitUntilReplicated waits until a box says that every house has everything.
+// waitUntilReplicated waits until box i reports that every house has a complete copy of every
+// space.
 func (c *testCircle) waitUntilReplicated(i int) status.Report {
 	c.t.Helper()
 	return c.waitForStatus(i, "everything is safe", func(r status.Report) bool {
@@ -174,7 +177,7 @@ func (c *testCircle) waitUntilReplicated(i int) status.Report {
 	})
 }
 
-// waitForStatus waits until a box reports what is wanted.
+// waitForStatus waits until the status report of box i satisfies cond.
 func (c *testCircle) waitForStatus(i int, what string, cond func(status.Report) bool) status.Report {
 	c.t.Helper()
 	var last status.Report
@@ -191,12 +194,12 @@ func (c *testCircle) waitForStatus(i int, what string, cond func(status.Report) 
 	return last
 }
 
-// eventually tries until it works.
+// eventually calls try until it returns nil. It fails the test after waitTimeout.
 func (c *testCircle) eventually(what string, try func(context.Context) error) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.ctx, waitTimeout)
 	defer cancel()
-	var last error // the answer to a question that was broken off says nothing
+	var last error // the last error that the timeout itself did not cause
 	for {
 		err := try(ctx)
 		if err == nil {
@@ -206,14 +209,14 @@ func (c *testCircle) eventually(what string, try func(context.Context) error) {
 			last = err
 		}
 		select {
-		case <-time.After(pollInterval): // a real process
+		case <-time.After(pollInterval): // polls a real process
 		case <-ctx.Done():
 			c.t.Fatalf("waited until %s: %v\n%v", what, ctx.Err(), last)
 		}
 	}
 }
 
-// statusOutput is what a person reads who asks a box by the command line.
+// statusOutput returns the output of "redhen status" for box i.
 func (c *testCircle) statusOutput(i int) string {
 	c.t.Helper()
 	out, err := exec.CommandContext(c.ctx, os.Getenv(boxproc.ProgramEnvVar), "--state", c.boxes[i].StateDir, "status").CombinedOutput()
@@ -223,7 +226,8 @@ func (c *testCircle) statusOutput(i int) string {
 	return string(out)
 }
 
-// runProgram runs a program in an empty home directory, and returns what it prints.
+// runProgram runs a program with the given home directory, so that it finds no other configuration.
+// It returns the combined output.
 func runProgram(t testing.TB, home, stdin, name string, args ...string) (string, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(contextBeforeDeadline(t), clientRunTimeout)

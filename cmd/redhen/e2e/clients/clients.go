@@ -1,5 +1,5 @@
-// Package clients has only tests: redhen as the world meets it. Boxes are real
-// processes on real disks, the programs that use them are those that people use, and
-// what goes wrong (a plug that is pulled, a full disk, a flipped byte) goes wrong
-// for real. The tests need the build tag e2e.
+// Package clients contains only end-to-end tests, which exercise redhen under real conditions. The
+// boxes are real processes on real disks, and the clients are the programs that users run. Faults
+// such as a killed box, a full disk or a flipped byte really happen instead of being mocked. The
+// tests need the build tag e2e.
 package clients

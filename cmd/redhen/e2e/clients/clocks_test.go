@@ -23,11 +23,13 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// clockFileEnv is the variable of the environment that names a file of eight bytes: the seconds
-// that testdata/wrong.go, as a part of package time, adds to the clock on the wall.
+// clockFileEnv is the environment variable that names a file of eight bytes, which holds a number
+// of seconds. testdata/wrong.go is compiled into package time and adds that offset to the wall
+// clock.
 const clockFileEnv = "REDHEN_TEST_CLOCK"
 
-// useAdjustableClockBinary has the test run a redhen whose clock can be set, and leaves that of the machine alone.
+// useAdjustableClockBinary makes the test use a redhen binary whose clock can be set. The clock of
+// the machine is not changed.
 func useAdjustableClockBinary(t testing.TB) {
 	root, err := exec.Command("go", "env", "GOROOT").Output()
 	noError(t, err)
@@ -53,7 +55,7 @@ func noError(t testing.TB, err error) {
 	}
 }
 
-// setClock sets the clock of a box that runs, or is the next to start.
+// setClock sets the clock of box i, which must either be running or be the next box to start.
 func (c *testCircle) setClock(i int, to time.Time) {
 	name := filepath.Join(c.dir, fmt.Sprint("clock-", i))
 	f, err := os.OpenFile(name, os.O_CREATE|os.O_WRONLY, 0o600)
@@ -63,7 +65,7 @@ func (c *testCircle) setClock(i int, to time.Time) {
 	c.t.Setenv(clockFileEnv, name)
 }
 
-// startBoxesWithClocks starts a fresh box for each clock.
+// startBoxesWithClocks starts one unclaimed box for each of the given clock settings.
 func startBoxesWithClocks(t testing.TB, clocks ...time.Time) *testCircle {
 	c := startUnclaimedBoxes(t, t.TempDir(), 0)
 	for i, at := range clocks {
@@ -75,7 +77,8 @@ func startBoxesWithClocks(t testing.TB, clocks ...time.Time) *testCircle {
 	return c
 }
 
-// webClient keeps cookies by the right clock. All boxes have one host name for it, as with a public name.
+// webClient is an HTTP client that expires its cookies by the correct time. It reaches all boxes
+// under one host name, as it would with a public name.
 type webClient struct {
 	c *testCircle
 	http.Client
@@ -86,7 +89,7 @@ func (c *testCircle) newWebClient() *webClient {
 	return &webClient{c, http.Client{Jar: jar, Timeout: waitTimeout}}
 }
 
-// postForm sends a form, and returns the page that follows.
+// postForm posts a form to box i and returns the resulting page.
 func (v *webClient) postForm(i int, path string, form url.Values) string {
 	req, err := http.NewRequest(http.MethodPost, v.c.boxes[i].URL()+path, strings.NewReader(form.Encode()))
 	noError(v.c.t, err)
@@ -100,6 +103,8 @@ func (v *webClient) postForm(i int, path string, form url.Values) string {
 	return string(page)
 }
 
+// wantLoggedIn checks that the client is logged in at box i. The credential is named in the error
+// message.
 func (v *webClient) wantLoggedIn(i int, credential string) {
 	v.c.t.Helper()
 	resp, err := v.Get(v.c.boxes[i].URL() + "/me")
@@ -109,7 +114,8 @@ func (v *webClient) wantLoggedIn(i int, credential string) {
 	}
 }
 
-// checkValidAcrossBoxes tries at one box what another has made: a file, a session, a code, an invitation.
+// checkValidAcrossBoxes checks that what one box has created is valid at another box: a file, a
+// session, a login code and an invitation.
 func (c *testCircle) checkValidAcrossBoxes(issuer, verifier int, guest string) {
 	c.t.Helper()
 	of := " of " + boxNames()[issuer]

@@ -17,7 +17,7 @@ import (
 	"redhen/appliance/health/status"
 )
 
-// flipBit turns one bit of a file.
+// flipBit flips one bit of the byte at the given offset in a file.
 func flipBit(t testing.TB, file string, offset int64) {
 	t.Helper()
 	f, err := os.OpenFile(file, os.O_RDWR, 0)
@@ -35,9 +35,9 @@ func flipBit(t testing.TB, file string, offset int64) {
 	}
 }
 
-// flipBitInMatches turns one bit of what a file of a folder has in the given bytes, and
-// returns the name of the file. An old copy of the bytes, which the file no longer
-// uses, is flipped as well: which one is in use only its owner knows.
+// flipBitInMatches finds the first file that matches the pattern and contains needle, flips one bit
+// in every occurrence, and returns the file's path. Stale occurrences that the file no longer uses
+// are corrupted too, because only the file's owner knows which one is in use.
 func flipBitInMatches(t testing.TB, pattern string, needle []byte) string {
 	t.Helper()
 	files, err := filepath.Glob(pattern)
@@ -65,18 +65,18 @@ func flipBitInMatches(t testing.TB, pattern string, needle []byte) string {
 	return ""
 }
 
-// the words of the report about a fault.
+// faultText joins the four messages of a fault report.
 func faultText(f status.Fault) string {
 	return fmt.Sprintf("%s %s %s %s", f.Description, f.DataLoss, f.SelfHealing, f.Action)
 }
 
-// faultCLIText is the same as redhen status shows it: each answer behind its question.
+// faultCLIText formats a fault as "redhen status" prints it, with each answer after its question.
 func faultCLIText(f status.Fault) string {
 	return fmt.Sprintf("%s\n    Is anything lost? %s\n    What heals by itself: %s\n    The one thing to do: %s\n", f.Description, f.DataLoss, f.SelfHealing, f.Action)
 }
 
-// wantFault waits until a box reports the fault, and checks every word of it: in
-// the report, and in what a person reads.
+// wantFault waits until box i reports the fault. It checks the exact text, both in the status
+// report and in the command's output.
 func (c *testCircle) wantFault(i int, code status.FaultCode, want string) {
 	c.t.Helper()
 	var got []string
@@ -100,7 +100,7 @@ func (c *testCircle) wantFault(i int, code status.FaultCode, want string) {
 	}
 }
 
-// wantFaultCleared checks that a box no longer reports a fault.
+// wantFaultCleared waits until box i no longer reports the fault.
 func (c *testCircle) wantFaultCleared(i int, code status.FaultCode) {
 	c.t.Helper()
 	c.waitForStatus(i, "it no longer says "+string(code), func(r status.Report) bool {
@@ -108,7 +108,7 @@ func (c *testCircle) wantFaultCleared(i int, code status.FaultCode) {
 	})
 }
 
-// TestCorruption_RepairsChunk: the disk of a box changes one bit of somebody's file.
+// TestCorruption_RepairsChunk flips one bit of a user's file on the disk of one box.
 func TestCorruption_RepairsChunk(t *testing.T) {
 	t.Parallel()
 	c := newCircle(t, 3)
@@ -132,7 +132,7 @@ func TestCorruption_RepairsChunk(t *testing.T) {
 	c.waitUntilReplicated(1)
 }
 
-// TestCorruption_RepairsCatalog: the disk of a box changes one bit of its list of somebody's files.
+// TestCorruption_RepairsCatalog flips one bit of a user's catalog on the disk of one box.
 func TestCorruption_RepairsCatalog(t *testing.T) {
 	t.Parallel()
 	c := newCircle(t, 3)
@@ -159,8 +159,9 @@ func TestCorruption_RepairsCatalog(t *testing.T) {
 	c.checkWritesReplicate()
 }
 
-// TestCorruption_RepairsRaftLogWithTwoBoxes: the disk of one of two boxes changes one bit of what it noted. Neither decides alone,
-// and nobody does anything: the other one knows what it had promised.
+// TestCorruption_RepairsRaftLogWithTwoBoxes flips one bit of the raft log on one of two boxes.
+// Neither box can commit alone. The log is repaired without user action, because the other box
+// knows what the damaged one had acknowledged.
 func TestCorruption_RepairsRaftLogWithTwoBoxes(t *testing.T) {
 	t.Parallel()
 	c := newCircle(t, 2)
@@ -196,7 +197,7 @@ func TestCorruption_RepairsRaftLogWithTwoBoxes(t *testing.T) {
 	c.checkWritesReplicate()
 }
 
-// wantFilesEverywhere checks files at every box.
+// wantFilesEverywhere checks that every box has the given files.
 func (c *testCircle) wantFilesEverywhere(files map[string]fileHash) {
 	c.t.Helper()
 	for i := range c.boxes {
@@ -209,7 +210,7 @@ func (c *testCircle) wantFilesEverywhere(files map[string]fileHash) {
 	}
 }
 
-// checkWritesReplicate writes at every box and reads at every box.
+// checkWritesReplicate writes a file at every box and reads each file at every box.
 func (c *testCircle) checkWritesReplicate() {
 	c.t.Helper()
 	for i := range c.boxes {

@@ -12,28 +12,29 @@ import (
 	"time"
 )
 
-// Bounds of what a person has to wait for after a plug was pulled, on a slow machine.
+// Parameters of the crash tests. The time limit allows for a slow machine.
 const (
-	maxFailoverTime = 2 * time.Minute // until a write is answered at another box
+	maxFailoverTime = 2 * time.Minute // until another box acknowledges a write
 	largeUploadSize = 96 << 20
 )
 
-// pausedUpload is a PUT whose body is held back in its middle.
+// pausedUpload is a PUT request whose body pauses halfway.
 type pausedUpload struct {
-	halfSent chan struct{} // closed when the first half is sent
-	resume   chan struct{} // to be closed
+	halfSent chan struct{} // closed when the first half has been sent
+	resume   chan struct{} // the test closes it to send the rest
 	response davResponse
 	err      error
 	hash     fileHash
 	done     chan struct{}
 }
 
-// startPausedUpload sends the first half of a file to a box, and the rest after goOn.
+// startPausedUpload sends the first half of a file to box i. It sends the rest after the resume
+// channel is closed.
 func (c *testCircle) startPausedUpload(i int, file string, seed uint64) *pausedUpload {
 	u := &pausedUpload{halfSent: make(chan struct{}), resume: make(chan struct{}), done: make(chan struct{})}
 	src := newSeededReader(seed, largeUploadSize)
 	body := io.MultiReader(io.LimitReader(src, largeUploadSize/2), &pauseReader{upload: u}, src)
-	go func() { // ends with the request
+	go func() { // exits when the request ends
 		defer close(u.done)
 		u.response, u.err = c.davRequest(context.WithoutCancel(c.ctx), i, http.MethodPut, file, body)
 		u.hash = src.hash()
@@ -41,7 +42,7 @@ func (c *testCircle) startPausedUpload(i int, file string, seed uint64) *pausedU
 	return u
 }
 
-// pauseReader is a reader without bytes that holds its caller up once.
+// pauseReader is an empty reader that blocks its caller until the upload is resumed.
 type pauseReader struct{ upload *pausedUpload }
 
 func (g *pauseReader) Read([]byte) (int, error) {
@@ -50,9 +51,9 @@ func (g *pauseReader) Read([]byte) (int, error) {
 	return 0, io.EOF
 }
 
-// TestCrash_OfReceivingBoxDuringUpload pulls the plug of the box that a client uploads to:
-// the client sees a broken connection, nothing half-done is there, and the same
-// upload to another box works at once.
+// TestCrash_OfReceivingBoxDuringUpload kills the box to which a client is uploading. The client
+// must see a broken connection, and no partial file may exist. The same upload to another box must
+// work at once.
 func TestCrash_OfReceivingBoxDuringUpload(t *testing.T) {
 	t.Parallel()
 	c := newCircle(t, 3)
@@ -78,7 +79,7 @@ func TestCrash_OfReceivingBoxDuringUpload(t *testing.T) {
 	}
 	t.Logf("the same upload at another box: %v, kept in %d houses", again, again.copies())
 	c.eventually("the file is kept in two houses", func(context.Context) error {
-		for _, s := range c.statusReport(1).Spaces { // in no order
+		for _, s := range c.statusReport(1).Spaces { // the spaces are unordered
 			if s.Name == testUser && (s.UnreplicatedWrites > 0 || len(s.Houses) < 2) {
 				return fmt.Errorf("%+v", s)
 			}
@@ -97,8 +98,9 @@ func TestCrash_OfReceivingBoxDuringUpload(t *testing.T) {
 	}
 }
 
-// TestCrash_OfOtherBoxDuringUpload pulls the plug of another box than the one
-// that a client uploads to, of the leader and of a follower: the client notices nothing.
+// TestCrash_OfOtherBoxDuringUpload kills each of the other two boxes in turn while a client is
+// uploading to the first box. The client must not notice, whether the killed box is the leader or a
+// follower.
 func TestCrash_OfOtherBoxDuringUpload(t *testing.T) {
 	t.Parallel()
 	c := newCircle(t, 3)
@@ -118,7 +120,7 @@ func TestCrash_OfOtherBoxDuringUpload(t *testing.T) {
 			t.Errorf("answered %v after the plug was pulled, at most %v", took, maxFailoverTime)
 		}
 		c.wantFile(0, file, up.hash)
-		if up.response.copies() > 1 { // else it is on its way, as the answer said
+		if up.response.copies() > 1 { // otherwise the response said that replication is pending
 			c.wantFile(3-killed, file, up.hash)
 		}
 		c.restartBox(killed)
@@ -128,18 +130,18 @@ func TestCrash_OfOtherBoxDuringUpload(t *testing.T) {
 	}
 }
 
-// ackedWrite is a file that was answered.
+// ackedWrite records a file whose upload a box has acknowledged.
 type ackedWrite struct {
 	hash   fileHash
 	copies int
 }
 
-// TestCrash_OfAllBoxesKeepsAcknowledgedWrites pulls all plugs at once while programs write at every
-// box: what was answered as kept in two houses or more is there when the power is back.
-// What was answered as kept in one is there too: no disk was lost.
+// TestCrash_OfAllBoxesKeepsAcknowledgedWrites kills all boxes at once while clients write to every
+// box. Writes that were acknowledged with two or more copies must exist after the restart. Writes
+// that were acknowledged with one copy must exist too, because no disk was lost.
 func TestCrash_OfAllBoxesKeepsAcknowledgedWrites(t *testing.T) {
 	t.Parallel()
-	rounds, loadDuration := 3, 4*time.Second // at least, and until something is kept in two houses
+	rounds, loadDuration := 3, 4*time.Second // a minimum; writing continues until a write has two copies
 	c := newCircle(t, 3)
 	all := map[string]ackedWrite{}
 	for round := range rounds {
@@ -168,8 +170,8 @@ func TestCrash_OfAllBoxesKeepsAcknowledgedWrites(t *testing.T) {
 	}
 }
 
-// writeThenKillAll writes small and large files at every box for a while, then kills
-// all boxes at once. It returns what was answered.
+// writeThenKillAll writes small and large files to every box for a while, and then kills all boxes
+// at once. It returns the writes that were acknowledged.
 func (c *testCircle) writeThenKillAll(t testing.TB, round int, loadDuration time.Duration) map[string]ackedWrite {
 	t.Helper()
 	ctx, cancel := context.WithCancel(c.ctx)
@@ -186,7 +188,7 @@ func (c *testCircle) writeThenKillAll(t testing.TB, round int, loadDuration time
 				src := newSeededReader(seed, []int64{100, 40_000, 2_500_000}[n%3])
 				a, err := c.davRequest(ctx, w%len(c.boxes), http.MethodPut, file, src)
 				if err != nil || a.statusCode != http.StatusCreated {
-					continue // it was not answered as kept
+					continue // the write was not acknowledged
 				}
 				mu.Lock()
 				acked[file] = ackedWrite{src.hash(), a.copies()}
@@ -197,7 +199,7 @@ func (c *testCircle) writeThenKillAll(t testing.TB, round int, loadDuration time
 			}
 		})
 	}
-	time.Sleep(loadDuration) // of real processes
+	time.Sleep(loadDuration) // real time, because the boxes are real processes
 	select {
 	case <-durable:
 	case <-time.After(waitTimeout):

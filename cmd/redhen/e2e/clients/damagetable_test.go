@@ -18,8 +18,9 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// The table under "Damage" in raftnode/DESIGN.md holds for the real program: all files of a row suffer
-// one of its harms, while the friends are away; then they come.
+// TestDamageTable_MatchesRealBinary checks the table under "Damage" in raftnode/DESIGN.md against
+// the real program. For each row, all of the row's files suffer one of its kinds of damage while
+// the other boxes are offline. Then the other boxes come back.
 func TestDamageTable_MatchesRealBinary(t *testing.T) {
 	design, err := os.ReadFile("../../../../raftnode/DESIGN.md")
 	rows, readErr := corrupt.ParseDamageTable(string(design))
@@ -46,17 +47,21 @@ func TestDamageTable_MatchesRealBinary(t *testing.T) {
 	}
 }
 
-// damageFixture is a circle with copies of its disks; the first box is the one to be harmed.
+// damageFixture is a circle together with saved copies of its state directories. The first box is
+// the one that gets damaged.
 type damageFixture struct {
 	*testCircle
 	snapshotDir     string
-	replicatedFiles map[string]fileHash // that all houses have
-	pendingFiles    map[string]fileHash // that were written while the first was apart
+	replicatedFiles map[string]fileHash // replicatedFiles that all houses have
+	pendingFiles    map[string]fileHash // files written while the first box was partitioned
 }
 
-// corruptionMarker is in the circle's records, and in the names of the files.
+// corruptionMarker occurs in the circle state and in the file names. The damage flips bits where
+// this text is stored.
 const corruptionMarker = "all her programs"
 
+// yesterdayDir returns the directory that holds the first box's state as it was after the first
+// day.
 func (c damageFixture) yesterdayDir() string { return filepath.Join(c.snapshotDir, "yesterday") }
 
 func (c damageFixture) replaceDir(to, from string) {
@@ -65,7 +70,8 @@ func (c damageFixture) replaceDir(to, from string) {
 	}
 }
 
-// simulateDay has the first box write, together and then apart; all go off.
+// simulateDay writes files at the first box, first with all boxes online and then while the box is
+// partitioned. All boxes are stopped afterwards.
 func (c damageFixture) simulateDay(day uint64) {
 	write := func(into map[string]fileHash, size int64) {
 		name := fmt.Sprintf("%s %d %d", corruptionMarker, day, size)
@@ -84,6 +90,8 @@ func (c damageFixture) simulateDay(day uint64) {
 	c.boxes[0].Stop()
 }
 
+// checkRow restores the saved state directories, damages the first box, and checks that it behaves
+// as the row describes.
 func (c damageFixture) checkRow(row corrupt.Row, h corrupt.Damage) {
 	for i, b := range c.boxes {
 		c.replaceDir(b.StateDir, filepath.Join(c.snapshotDir, boxNames()[i]))
@@ -96,7 +104,7 @@ func (c damageFixture) checkRow(row corrupt.Row, h corrupt.Damage) {
 	c.restartBox(0)
 	works := c.probeReadsAndWrites(files)
 	cell := row.Expectations[corrupt.PeersOffline]
-	if i := slices.Index(cell.RequiredFaults, status.CodeDataMissing); i >= 0 { // with friends, said after five minutes
+	if i := slices.Index(cell.RequiredFaults, status.CodeDataMissing); i >= 0 { // a box with peers reports this only after five minutes
 		cell.RequiredFaults, cell.OptionalFaults = slices.Delete(slices.Clone(cell.RequiredFaults), i, i+1), append(slices.Clone(cell.OptionalFaults), status.CodeDataMissing)
 	}
 	c.eventually("it is as the table says", func(context.Context) error {
@@ -126,7 +134,8 @@ func (c damageFixture) checkRow(row corrupt.Row, h corrupt.Damage) {
 	c.checkWritesReplicate()
 }
 
-// firstBoxFaults are those of the first box, which may be stuck.
+// firstBoxFaults returns the faults that the first box reports, even if it is running in degraded
+// mode.
 func (c damageFixture) firstBoxFaults() []status.Fault {
 	if info, err := c.boxes[0].BoxInfo(c.ctx); err == nil && !info.DegradedReason.IsZero() {
 		return []status.Fault{{Code: status.FaultCode(info.DegradedReason.Code)}}
@@ -134,7 +143,7 @@ func (c damageFixture) firstBoxFaults() []status.Fault {
 	return c.statusReport(0).Faults
 }
 
-// probeReadsAndWrites tries what a program can do at the first box.
+// probeReadsAndWrites tests which reads and writes a client can perform at the first box.
 func (c damageFixture) probeReadsAndWrites(files map[string]fileHash) corrupt.Availability {
 	read := 0
 	for name, want := range files {
@@ -146,7 +155,8 @@ func (c damageFixture) probeReadsAndWrites(files map[string]fileHash) corrupt.Av
 	return corrupt.ObservedAvailability(read, len(files), err == nil && a.statusCode == http.StatusCreated)
 }
 
-// hostMachineFaultCodes is what a box may say of the computer on which the test runs.
+// hostMachineFaultCodes returns the faults that a box may report about the machine on which the
+// test runs.
 func hostMachineFaultCodes() []status.FaultCode {
 	return []status.FaultCode{status.CodeDiskNearlyFull, status.CodeDiskErrors, status.CodeDiskWorn, status.CodeBetterDiskAvailable, status.CodeOverheating, status.CodeSameHouse}
 }

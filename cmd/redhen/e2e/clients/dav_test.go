@@ -20,19 +20,20 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// fileHash is the hash by which the tests know a file.
+// fileHash is the SHA-256 hash by which the tests identify the content of a file.
 type fileHash = [sha256.Size]byte
 
-// davResponse is what a box said to a request.
+// davResponse is the response of a box to a WebDAV request.
 type davResponse struct {
 	statusCode int
 	header     http.Header
-	body       string   // the body of all answers but files
-	hash       fileHash // of a file
+	body       string   // empty for a successful GET
+	hash       fileHash // of the file's content
 	elapsed    time.Duration
 }
 
-// copies is the number of houses that the answer promises, -1 when it promises none.
+// copies returns the number of houses that store the write according to the response, or -1 if the
+// response does not say.
 func (a davResponse) copies() int {
 	n, err := strconv.Atoi(a.header.Get("Redhen-Kept"))
 	if err != nil {
@@ -41,15 +42,16 @@ func (a davResponse) copies() int {
 	return n
 }
 
-// String shows status and sentence.
+// String returns the status code, the duration and the body.
 func (a davResponse) String() string {
 	return fmt.Sprintf("%d after %.1f s: %s", a.statusCode, a.elapsed.Seconds(), strings.TrimSpace(a.body))
 }
 
-// davURL is where the person's files are at a box.
+// davURL returns the WebDAV URL of the test user's files at a box.
 func davURL(b *boxproc.Box) string { return b.URL() + "/dav/" + testUser }
 
-// davRequest sends a request of the person to a box. A GET that answers 200 is hashed.
+// davRequest sends a WebDAV request as the test user to box i. The body of a successful GET is
+// hashed instead of stored. The headers are pairs of a name and a value.
 func (c *testCircle) davRequest(ctx context.Context, i int, method, file string, body io.Reader, headers ...string) (a davResponse, err error) {
 	began := time.Now()
 	req, err := http.NewRequestWithContext(ctx, method, davURL(c.boxes[i])+(&url.URL{Path: "/" + file}).EscapedPath(), body)
@@ -78,13 +80,13 @@ func (c *testCircle) davRequest(ctx context.Context, i int, method, file string,
 	return a, err
 }
 
-// seededReader is a stream of bytes that are drawn from a seed, and hashed as they are read.
+// seededReader is a stream of pseudo-random bytes that are hashed as they are read.
 type seededReader struct {
 	io.Reader
 	hash func() fileHash
 }
 
-// newSeededReader is n bytes.
+// newSeededReader returns a stream of n bytes that are generated from seed.
 func newSeededReader(seed uint64, n int64) *seededReader {
 	var key [32]byte
 	key[0], key[1], key[2] = byte(seed), byte(seed>>8), byte(seed>>16)
@@ -92,7 +94,8 @@ func newSeededReader(seed uint64, n int64) *seededReader {
 	return &seededReader{Reader: io.TeeReader(io.LimitReader(rand.NewChaCha8(key), n), h), hash: func() fileHash { return fileHash(h.Sum(nil)) }}
 }
 
-// putFile writes a file that must be answered as written, and returns the answer with its hash.
+// putFile writes a generated file and fails the test unless the write succeeds. It returns the
+// response with the hash of the file.
 func (c *testCircle) putFile(i int, file string, seed uint64, size int64) davResponse {
 	c.t.Helper()
 	src := newSeededReader(seed, size)
@@ -104,8 +107,9 @@ func (c *testCircle) putFile(i int, file string, seed uint64, size int64) davRes
 	return a
 }
 
-// putDurable writes a file until it is answered as kept in two houses, and returns that answer:
-// where writes settle, a slow machine may take longer for one than it is waited for.
+// putDurable writes a file repeatedly until the box reports two copies, and returns that response.
+// Even when writes are being committed, a slow machine may take longer for a write than the box
+// waits for it.
 func (c *testCircle) putDurable(i int, file string, seed uint64, size int64) (a davResponse) {
 	c.t.Helper()
 	c.eventually(file+" is kept in two houses", func(context.Context) error {
@@ -117,7 +121,7 @@ func (c *testCircle) putDurable(i int, file string, seed uint64, size int64) (a 
 	return a
 }
 
-// downloadHash reads a file; once more when the first time fails.
+// downloadHash downloads a file and returns its hash. It retries once after a failure.
 func (c *testCircle) downloadHash(ctx context.Context, i int, file string) (fileHash, error) {
 	var last error
 	for range 2 {
@@ -130,7 +134,7 @@ func (c *testCircle) downloadHash(ctx context.Context, i int, file string) (file
 	return fileHash{}, last
 }
 
-// wantFile checks that a file reads as it was written, at a box.
+// wantFile checks that a file has the wanted hash at box i.
 func (c *testCircle) wantFile(i int, file string, want fileHash) {
 	c.t.Helper()
 	if got, err := c.downloadHash(c.ctx, i, file); err != nil || got != want {
@@ -138,7 +142,8 @@ func (c *testCircle) wantFile(i int, file string, want fileHash) {
 	}
 }
 
-// hashRemoteTree reads everything below a directory at a box; folders have a zero hash.
+// hashRemoteTree downloads and hashes everything under a directory at box i. Folders have a zero
+// hash.
 func (c *testCircle) hashRemoteTree(i int, dir string) map[string]fileHash {
 	c.t.Helper()
 	all := map[string]fileHash{}

@@ -20,7 +20,7 @@ import (
 	"redhen/provision/testtier"
 )
 
-// desktopApp is one with the Nextcloud app on it.
+// desktopApp is the Nextcloud desktop app, running on a virtual X display.
 type desktopApp struct {
 	t       testing.TB
 	c       *testCircle
@@ -32,7 +32,7 @@ func (c *testCircle) startDesktopApp(t testing.TB) *desktopApp {
 	d := &desktopApp{t: t, c: c, homeDir: t.TempDir()}
 	for name, text := range map[string]string{
 		"bin/xdg-open":                    "#!/bin/sh\necho \"$1\" >\"$HOME/opened\"\n",
-		".config/Nextcloud/nextcloud.cfg": "[Nextcloud]\nremotePollInterval=5000\n", // else half a minute
+		".config/Nextcloud/nextcloud.cfg": "[Nextcloud]\nremotePollInterval=5000\n", // the default is 30 seconds
 	} {
 		file := filepath.Join(d.homeDir, name)
 		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(text), 0o755)); err != nil {
@@ -51,7 +51,7 @@ func (c *testCircle) startDesktopApp(t testing.TB) *desktopApp {
 	return d
 }
 
-// startProgram runs a program until the test ends; what it prints goes to a file.
+// startProgram runs a program until the test ends. Its standard output goes to the named file.
 func (d *desktopApp) startProgram(file, program string, args ...string) {
 	out, err := os.Create(filepath.Join(d.homeDir, file))
 	if err != nil {
@@ -64,10 +64,10 @@ func (d *desktopApp) startProgram(file, program string, args ...string) {
 	if err := cmd.Start(); err != nil {
 		d.t.Fatal(err)
 	}
-	d.t.Cleanup(func() { _ = cmd.Wait() }) // it was ended
+	d.t.Cleanup(func() { _ = cmd.Wait() }) // the process was interrupted on purpose
 }
 
-// waitForLine waits for a file to have a line.
+// waitForLine waits until the named file holds a complete line, and returns the line.
 func (d *desktopApp) waitForLine(file string) (text string) {
 	d.c.eventually("a line is in "+file, func(context.Context) error {
 		b, err := os.ReadFile(filepath.Join(d.homeDir, file))
@@ -79,7 +79,7 @@ func (d *desktopApp) waitForLine(file string) (text string) {
 	return text
 }
 
-// sendInput does something in the app's first window, then gives it a second.
+// sendInput focuses the app's account wizard, waits for a second, and runs an xdotool command.
 func (d *desktopApp) sendInput(ctx context.Context, xdotoolArgs ...string) error {
 	cmd := exec.CommandContext(ctx, testtier.RequireTool(d.t, "xdotool"), "search", "--sync", "--onlyvisible", "--name", "Add Nextcloud account", "windowfocus", "--sync")
 	cmd.Env = d.env
@@ -91,8 +91,10 @@ func (d *desktopApp) sendInput(ctx context.Context, xdotoolArgs ...string) error
 	return cmd.Run()
 }
 
-// TestDesktopApp_SyncsThroughPartitionAndHouseLoss: an address is typed, the person says yes in the browser, and the folder is at all houses.
-// Then its house is alone, and it goes on; then that house burns, and it sends again what only that had.
+// TestDesktopApp_SyncsThroughPartitionAndHouseLoss types an address into the app, approves the
+// login in the browser, and checks that the folder is synced to all houses. The app must keep
+// working when its house is partitioned. When that house is lost, the app must upload again what
+// only that house had.
 func TestDesktopApp_SyncsThroughPartitionAndHouseLoss(t *testing.T) {
 	c := newCircle(t, 3)
 	c.putDurable(2, "from another house.txt", 1, 1000)
@@ -104,14 +106,14 @@ func TestDesktopApp_SyncsThroughPartitionAndHouseLoss(t *testing.T) {
 	browser := chromium.Start(t)
 	l.must(chromedp.Do(browser, chromedp.Navigate(d.waitForLine("opened")),
 		chromedp.SendKeys(`//input[@name="login"]`, testUser), chromedp.SendKeys(`//input[@name="password"]`, testPassword+"\n")))
-	c.eventually("the person has said yes", func(context.Context) error { // the page may be the old one for a moment
+	c.eventually("the person has said yes", func(context.Context) error { // the old page may still be shown for a moment
 		ctx, cancel := context.WithTimeout(browser, 5*time.Second)
 		defer cancel()
 		return chromedp.Do(ctx, chromedp.Click(`//form[not(@action)]//button`, chromedp.NodeVisible))
 	})
 	c.eventually("the first sync is done", func(ctx context.Context) error {
 		if _, err := os.Stat(l.syncDir); err != nil && proxy.takeRequests().countPrefix("PROPFIND ") > 0 {
-			return errors.Join(err, d.sendInput(ctx, "key", "Return")) // "Connect"
+			return errors.Join(err, d.sendInput(ctx, "key", "Return")) // presses "Connect"
 		}
 		_, err := os.Stat(l.localPath("from another house.txt"))
 		return err
@@ -150,7 +152,8 @@ func TestDesktopApp_SyncsThroughPartitionAndHouseLoss(t *testing.T) {
 	l.wantFiles("after the fire", localFiles)
 }
 
-// TestSyncApps_UploadFiveThousandPhotos times their first upload beside rclone's to /dav/, and counts what a run without changes costs.
+// TestSyncApps_UploadFiveThousandPhotos compares the time for the first upload of 5,000 photos with
+// that of rclone to /dav/. It also counts the requests and bytes of a sync without changes.
 func TestSyncApps_UploadFiveThousandPhotos(t *testing.T) {
 	c := newCircle(t, 3)
 	c.makeFolder(t, "app")
@@ -158,7 +161,7 @@ func TestSyncApps_UploadFiveThousandPhotos(t *testing.T) {
 	for i := range uint64(5000) {
 		name := fmt.Sprintf("%d/%02d/IMG_%04d.jpg", 2000+i%200/10, i%10+1, i)
 		l.writeFile(name, i, 50_000)
-		other.writeFile(name, 5000+i, 50_000) // equal bytes would be stored once
+		other.writeFile(name, 5000+i, 50_000) // identical content would be deduplicated
 	}
 	timed := func(fn func()) time.Duration {
 		began := time.Now()
@@ -172,10 +175,10 @@ func TestSyncApps_UploadFiveThousandPhotos(t *testing.T) {
 		}
 	})
 	proxy := l.command[len(l.command)-1]
-	l.command[len(l.command)-1] = c.boxes[0].URL() // as rclone has it
+	l.command[len(l.command)-1] = c.boxes[0].URL() // bypass the proxy, as rclone does
 	appTime := timed(func() { l.mustSync() })
 	l.command[len(l.command)-1] = proxy
-	for range 2 { // the journal belongs to the address
+	for range 2 { // the client keeps a separate sync journal for each URL
 		l.mustSync()
 	}
 	l.bodyBytes.Store(0)

@@ -20,8 +20,8 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// mountSmallDisk makes dir a disk of its own, of some MiB, and returns how to give it
-// another size.
+// mountSmallDisk mounts a tmpfs of the given size in MiB at dir. It returns a function that resizes
+// the tmpfs.
 func mountSmallDisk(t testing.TB, dir string, mib int) (resize func(mib int)) {
 	t.Helper()
 	if err := os.Mkdir(dir, 0o700); err != nil {
@@ -46,7 +46,8 @@ func mountSmallDisk(t testing.TB, dir string, mib int) (resize func(mib int)) {
 	}
 }
 
-// fillDisk writes a foreign file until there is no room at all.
+// fillDisk writes a file that is unrelated to the box until the disk has no free space at all. It
+// returns the file's path.
 func fillDisk(t testing.TB, dir string) (file string) {
 	t.Helper()
 	file = filepath.Join(dir, "something else")
@@ -72,10 +73,10 @@ func isDiskFull(err error) bool {
 	return ok && e.Err == syscall.ENOSPC
 }
 
-// TestFullDisk_LosesNoAcknowledgedWrite has rclone fill a box's small disk: the rest passes on to the houses
-// with room, the person is told, and what fits nowhere is refused; on a disk without
-// a single byte left it still shows its pages, takes small files, and starts again; with a larger disk
-// everything goes on, and nothing that was answered is lost.
+// TestFullDisk_LosesNoAcknowledgedWrite has rclone fill the small disk of a box. The remaining data
+// goes to the houses with free space, the user is informed, and data that fits nowhere is rejected.
+// Without a single free byte, the box must still serve its pages, accept small files and restart.
+// After the disk has grown, everything works again and no acknowledged write is lost.
 func TestFullDisk_LosesNoAcknowledgedWrite(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -123,7 +124,8 @@ func TestFullDisk_LosesNoAcknowledgedWrite(t *testing.T) {
 		if err != nil || a.statusCode != http.StatusInsufficientStorage || !strings.Contains(a.body, "There is no room left for this. Nothing was changed or lost.") {
 			t.Errorf("what fits nowhere: %v, %v", a, err)
 		}
-		// Right after a restart the box has heard only some houses, and the sentence is about that.
+		// Right after a restart, the box has heard from only some houses, and the status summary
+		// reports that instead.
 		c.waitForStatus(0, "the disk is full", func(r status.Report) bool {
 			return strings.Contains(r.SummaryText, "This house is full.") &&
 				slices.ContainsFunc(r.Faults, func(f status.Fault) bool { return f.Code == status.CodeDiskFull })
@@ -135,7 +137,7 @@ func TestFullDisk_LosesNoAcknowledgedWrite(t *testing.T) {
 	}
 	wantRejection()
 	huge := filepath.Join(t.TempDir(), "huge.mkv")
-	if err := errors.Join(os.WriteFile(huge, nil, 0o600), os.Truncate(huge, 300<<20)); err != nil { // all a hole
+	if err := errors.Join(os.WriteFile(huge, nil, 0o600), os.Truncate(huge, 300<<20)); err != nil { // a sparse file
 		t.Fatal(err)
 	}
 	out, err = rclone("copy", "--retries", "1", "--low-level-retries", "1", huge, "box:films")
@@ -158,7 +160,7 @@ func TestFullDisk_LosesNoAcknowledgedWrite(t *testing.T) {
 	wantRejection()
 	c.eventually("a small file is taken again", func(ctx context.Context) error {
 		a, err := c.davRequest(ctx, 0, http.MethodPut, "small too.txt", strings.NewReader("eggs"))
-		if err == nil && a.statusCode == http.StatusInsufficientStorage { // until it has found its friends
+		if err == nil && a.statusCode == http.StatusInsufficientStorage { // until the box has found its peers
 			return errors.New(a.body)
 		}
 		if err != nil || a.copies() < 2 {

@@ -50,6 +50,7 @@ func BenchmarkImportMemory(t *testing.B) {
 	testtier.CheckLimit(t, "peak", int64(peak), 512e6)
 }
 
+// dirSize returns the total size in bytes of the entries directly in dir.
 func dirSize(dir string) (bytes int64) {
 	entries, _ := os.ReadDir(dir)
 	for _, e := range entries {
@@ -60,7 +61,8 @@ func dirSize(dir string) (bytes int64) {
 	return bytes
 }
 
-// processTreeRSS is in bytes; a process that has just ended has none.
+// processTreeRSS returns the resident memory of a process and its descendants, in bytes. A process
+// that has just exited counts as zero.
 func processTreeRSS(pid int) (bytes int64) {
 	statm, _ := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
 	var size, pages int64

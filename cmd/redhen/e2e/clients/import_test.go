@@ -20,7 +20,7 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// runImport runs redhen import for the person, and returns what it says and its exit code.
+// runImport runs "redhen import" for the test user, and returns its output and exit code.
 func (c *testCircle) runImport(input string, args ...string) (string, int) {
 	output, err := runProgram(c.t, c.dir, input, os.Getenv(boxproc.ProgramEnvVar), append([]string{"--state", c.boxes[0].StateDir, "import", "--for", testUser}, args...)...)
 	if exitErr, ok := errors.AsType[*exec.ExitError](err); ok {
@@ -32,6 +32,8 @@ func (c *testCircle) runImport(input string, args ...string) (string, int) {
 	return output, 0
 }
 
+// wantImportOutput runs an import and returns its output. It fails the test unless the output
+// contains want and the exit code is wantCode.
 func (c *testCircle) wantImportOutput(want string, wantCode int, input string, args ...string) string {
 	c.t.Helper()
 	output, code := c.runImport(input, args...)

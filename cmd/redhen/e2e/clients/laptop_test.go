@@ -18,7 +18,8 @@ import (
 	"redhen/provision/testtier"
 )
 
-// syncLaptop is a folder that the command of a desktop app keeps in step with one of the person's.
+// syncLaptop is a local folder that the command-line client of a desktop app syncs with a folder of
+// the test user.
 type syncLaptop struct {
 	*recordingProxy
 	t                testing.TB
@@ -27,14 +28,15 @@ type syncLaptop struct {
 	command          []string
 }
 
-// newLaptop gives one an address of its own, which leads to box i. The program is nextcloudcmd or owncloudcmd.
+// newLaptop creates a laptop with its own proxy, which points to box i. The program is nextcloudcmd
+// or owncloudcmd.
 func (c *testCircle) newLaptop(t testing.TB, program string, i int, remote string) *syncLaptop {
 	return c.newLaptopForUser(t, testUser, c.appPassword, program, i, remote)
 }
 
 func (c *testCircle) newLaptopForUser(t testing.TB, login, secret, program string, i int, remote string) *syncLaptop {
 	l := &syncLaptop{recordingProxy: newRecordingProxy(t, c.boxes[i]), t: t, c: c, syncDir: t.TempDir(), homeDir: t.TempDir()}
-	excludeFile := filepath.Join(l.homeDir, "ignored") // ownCloud's stops without a list
+	excludeFile := filepath.Join(l.homeDir, "ignored") // owncloudcmd refuses to run without an exclude list
 	l.must(os.WriteFile(excludeFile, []byte("*~\n"), 0o644))
 	l.command = []string{testtier.RequireTool(t, program), "--non-interactive", "-u", login, "-p", secret, "--exclude", excludeFile}
 	if program == "nextcloudcmd" {
@@ -52,7 +54,7 @@ func (l *syncLaptop) must(err error) {
 	}
 }
 
-// trySync runs the command once, and returns what it asked.
+// trySync runs the client once and returns the requests that it made.
 func (l *syncLaptop) trySync() (requestLog, error) {
 	out, err := runProgram(l.t, l.homeDir, "", l.command[0], l.command[1:]...)
 	if err != nil {
@@ -61,7 +63,7 @@ func (l *syncLaptop) trySync() (requestLog, error) {
 	return l.takeRequests(), err
 }
 
-// mustSync is a run that must succeed.
+// mustSync runs the client once and fails the test if the run fails.
 func (l *syncLaptop) mustSync() requestLog {
 	l.t.Helper()
 	reqs, err := l.trySync()
@@ -69,7 +71,8 @@ func (l *syncLaptop) mustSync() requestLog {
 	return reqs
 }
 
-// syncUntilSuccess runs until a run succeeds, as the app does, and returns what all of them asked.
+// syncUntilSuccess runs the client until a run succeeds, as the desktop app does. It returns the
+// requests of all runs.
 func (l *syncLaptop) syncUntilSuccess() (all requestLog) {
 	l.t.Helper()
 	l.c.eventually("a run succeeds", func(context.Context) error {
@@ -84,7 +87,8 @@ func (l *syncLaptop) localPath(name string) string {
 	return filepath.Join(l.syncDir, filepath.FromSlash(name))
 }
 
-// writeFile makes a file that has been lying for a while: the apps leave one alone that is still being written.
+// writeFile creates a file with an old modification time, because the clients skip a file that may
+// still be being written.
 func (l *syncLaptop) writeFile(name string, seed uint64, size int64) {
 	l.t.Helper()
 	b, err := io.ReadAll(newSeededReader(seed, size))
@@ -94,7 +98,7 @@ func (l *syncLaptop) writeFile(name string, seed uint64, size int64) {
 	l.must(os.Chtimes(l.localPath(name), modTimeForSeed(seed), modTimeForSeed(seed)))
 }
 
-// fileHashes hashes what the person sees.
+// fileHashes hashes the files in the folder, except for the client's own bookkeeping files.
 func (l *syncLaptop) fileHashes() map[string]fileHash {
 	all := hashLocalTree(l.t, l.syncDir)
 	maps.DeleteFunc(all, func(name string, _ fileHash) bool {

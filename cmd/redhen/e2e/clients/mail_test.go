@@ -34,7 +34,8 @@ import (
 	"redhen/provision/testtier"
 )
 
-// mailServer is Debian's aiosmtpd, at three ports.
+// mailServer is Debian's aiosmtpd. It listens on three ports: with STARTTLS, with implicit TLS, and
+// without encryption.
 type mailServer struct {
 	dir, certPEM                                 string
 	startTLSAddr, implicitTLSAddr, plaintextAddr string
@@ -57,7 +58,7 @@ func newMailServer(t testing.TB) *mailServer {
 		*at, args = fmt.Sprint("localhost:", port), append(args, fmt.Sprint(port))
 	}
 	cmd := exec.Command(python, args...)
-	input, _ := cmd.StdinPipe() // Start tells what is wrong
+	input, _ := cmd.StdinPipe() // Start reports any error
 	output, _ := cmd.StdoutPipe()
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -81,10 +82,11 @@ func (m *mailServer) writeCertificate(t testing.TB) {
 	}
 }
 
-// takeMessages returns subject and text of what has come since it was asked last.
+// takeMessages returns the recipient, subject and text of each message that has arrived since the
+// previous call.
 func (m *mailServer) takeMessages(t testing.TB) (messages []string) {
 	t.Helper()
-	files, _ := filepath.Glob(filepath.Join(m.dir, "mail/new/*")) // the pattern is a good one
+	files, _ := filepath.Glob(filepath.Join(m.dir, "mail/new/*")) // the pattern is valid
 	for _, file := range files {
 		raw, err := os.ReadFile(file)
 		if err = errors.Join(err, os.Remove(file)); err != nil {
@@ -104,7 +106,8 @@ func (m *mailServer) takeMessages(t testing.TB) (messages []string) {
 	return messages
 }
 
-// formPoster returns what sends a form as a keeper does, and gives the page that comes.
+// formPoster logs a user in to the web UI of a box. It returns a function that posts a form as that
+// user and returns the resulting page.
 func (c *testCircle) formPoster(box int, login string) func(path string, fields ...string) string {
 	jar, _ := cookiejar.New(nil) // never fails
 	post := func(path string, fields ...string) string {
@@ -113,21 +116,23 @@ func (c *testCircle) formPoster(box int, login string) func(path string, fields 
 		for pair := range slices.Chunk(fields, 2) {
 			form.Set(pair[0], pair[1])
 		}
-		req, _ := http.NewRequest("POST", c.boxes[box].URL()+path, strings.NewReader(form.Encode())) // Do tells what is wrong
+		req, _ := http.NewRequest("POST", c.boxes[box].URL()+path, strings.NewReader(form.Encode())) // the URL is valid
 		req.Header = http.Header{"Origin": {c.boxes[box].URL()}, "Content-Type": {"application/x-www-form-urlencoded"}}
 		resp, err := (&http.Client{Jar: jar}).Do(req)
 		if err != nil {
 			c.t.Fatal(err)
 		}
 		defer resp.Body.Close()
-		page, _ := io.ReadAll(resp.Body) // a part lacks what is looked for
+		page, _ := io.ReadAll(resp.Body) // a truncated page fails the caller's check
 		return html.UnescapeString(string(page))
 	}
 	post("/login", "login", login, "password", testPassword)
 	return post
 }
 
-// A real mail server gets exactly two messages for a house that burns and is replaced. An hour is a second here.
+// TestAlertMail_SentOnceForOutageAndOnceForRecovery checks that a real mail server receives exactly
+// two messages for a house that is lost and then replaced. The test shortens the alert hour to one
+// second.
 func TestAlertMail_SentOnceForOutageAndOnceForRecovery(t *testing.T) {
 	t.Parallel()
 	m := newMailServer(t)
@@ -181,7 +186,7 @@ func TestAlertMail_SentOnceForOutageAndOnceForRecovery(t *testing.T) {
 	}
 }
 
-// configureMail makes every mistake first.
+// configureMail configures the mail server, and tries every misconfiguration first.
 func (c *testCircle) configureMail(m *mailServer, post func(string, ...string) string) {
 	_, port, _ := strings.Cut(m.startTLSAddr, ":")
 	for _, tc := range []struct {
@@ -213,7 +218,8 @@ func (c *testCircle) configureMail(m *mailServer, post func(string, ...string) s
 	}
 }
 
-// checkMetricsPassword: their password opens them at another house, and nothing else.
+// checkMetricsPassword checks that the metrics password grants access to the metrics at another
+// house, and to nothing else.
 func (c *testCircle) checkMetricsPassword(post func(string, ...string) string) {
 	key := regexp.MustCompile(`id="key">(\w+)<`).FindStringSubmatch(post("/me/tell/figures"))
 	if key == nil {

@@ -16,7 +16,7 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// runCLI runs the command at a box, and returns what a person reads.
+// runCLI runs the redhen command against box i and returns its combined output.
 func (c *testCircle) runCLI(i int, stdin string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(c.ctx, 2*waitTimeout)
 	defer cancel()
@@ -26,8 +26,9 @@ func (c *testCircle) runCLI(i int, stdin string, args ...string) (string, error)
 	return string(out), err
 }
 
-// TestScrubCommand_RepairsCorruptAndMissingChunks: what has rotted on the disk, and what somebody removed there, is
-// found by redhen scrub, although nobody read it, and comes from another house.
+// TestScrubCommand_RepairsCorruptAndMissingChunks checks that "redhen scrub" finds a corrupt chunk
+// and a deleted chunk, although nobody has read them, and that both are restored from another
+// house.
 func TestScrubCommand_RepairsCorruptAndMissingChunks(t *testing.T) {
 	t.Parallel()
 	c := newCircle(t, 3)
@@ -59,12 +60,13 @@ func TestScrubCommand_RepairsCorruptAndMissingChunks(t *testing.T) {
 	})
 }
 
+// missingTextError holds command output that lacks an expected text.
 type missingTextError string
 
 func (e missingTextError) Error() string { return "not in " + string(e) }
 
-// TestDrillCommand_OtherHousesKeepWorking: a house plays dead, by the word of a keeper of another one, and
-// people carry on.
+// TestDrillCommand_OtherHousesKeepWorking has the keeper of one house start a drill in which
+// another house simulates an outage. Users must be able to keep working.
 func TestDrillCommand_OtherHousesKeepWorking(t *testing.T) {
 	t.Parallel()
 	c := newCircle(t, 3)
@@ -84,8 +86,8 @@ func TestDrillCommand_OtherHousesKeepWorking(t *testing.T) {
 	c.waitUntilReplicated(2)
 }
 
-// TestDrill_EndsAfterInitiatorIsKilled: the box that ordered a drill is killed in its middle, and the
-// house that plays dead comes back all the same.
+// TestDrill_EndsAfterInitiatorIsKilled kills the box that started a drill while the drill is
+// running. The house that simulates the outage must still come back.
 func TestDrill_EndsAfterInitiatorIsKilled(t *testing.T) {
 	t.Parallel()
 	c := newCircle(t, 3)

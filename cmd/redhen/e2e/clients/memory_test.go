@@ -15,7 +15,8 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// A box with the memory of a 512 MB board answers or refuses the largest requests, also many at once.
+// TestMemory_LargeRequestsDoNotKillASmallBox checks that a box with the memory of a 512 MB board
+// answers or rejects the largest requests, even when many arrive at once.
 func TestMemory_LargeRequestsDoNotKillASmallBox(t *testing.T) {
 	t.Parallel()
 	c := newCircle(t, 1)
@@ -25,7 +26,7 @@ func TestMemory_LargeRequestsDoNotKillASmallBox(t *testing.T) {
 	if err := os.WriteFile(capped+".new", []byte(script), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := runProgram(t, t.TempDir(), "", "install", capped+".new", capped); err != nil { // no other test's child has it open for writing
+	if out, err := runProgram(t, t.TempDir(), "", "install", capped+".new", capped); err != nil { // copy it, so that no other test's child process has it open for writing
 		t.Fatal(err, out)
 	}
 	c.boxes[0].Program = capped
@@ -35,7 +36,7 @@ func TestMemory_LargeRequestsDoNotKillASmallBox(t *testing.T) {
 	propfind := func(inner string) string { return `<propfind xmlns="DAV:"><prop>` + inner + `</prop></propfind>` }
 	for _, tc := range []struct {
 		name, method, path, body string
-		want                     int // or 503
+		want                     int // 503 is also accepted
 	}{
 		{"many elements", "PROPFIND", book, propfind(strings.Repeat("<a/>", 2_000_000)), http.StatusRequestEntityTooLarge},
 		{"many attributes", "PROPFIND", book, propfind("<a" + strings.Repeat(` b=""`, 1_600_000) + "/>"), http.StatusRequestEntityTooLarge},
@@ -49,7 +50,7 @@ func TestMemory_LargeRequestsDoNotKillASmallBox(t *testing.T) {
 		for i := range codes {
 			wg.Go(func() {
 				numbered := func(s string) string { return strings.Replace(s, "NUMBER", fmt.Sprint(i), 1) }
-				req, _ := http.NewRequestWithContext(c.ctx, tc.method, c.boxes[0].URL()+numbered(tc.path), strings.NewReader(numbered(tc.body))) // it is well-formed
+				req, _ := http.NewRequestWithContext(c.ctx, tc.method, c.boxes[0].URL()+numbered(tc.path), strings.NewReader(numbered(tc.body))) // the request is well-formed
 				req.SetBasicAuth(testUser, c.appPassword)
 				req.Header.Set("Depth", "0")
 				if resp, err := http.DefaultClient.Do(req); err == nil {

@@ -18,15 +18,16 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// recordingProxy is one that leads now to this box and now to that, as a circle's public name does. It notes what is asked.
+// recordingProxy is a reverse proxy that can be switched from one box to another, like the public
+// name of a circle. It records the requests that pass through it.
 type recordingProxy struct {
 	*httptest.Server
-	bodyBytes atomic.Int64 // of the bodies, both ways
+	bodyBytes atomic.Int64 // of requests and responses together
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	target   *url.URL
-	recorded []string       // "METHOD PATH"
-	jar      http.CookieJar // nil: the programs' own cookies pass
+	recorded []string       // each entry is "METHOD PATH"
+	jar      http.CookieJar // if nil, the client's own cookies pass through
 }
 
 func newRecordingProxy(t testing.TB, to *boxproc.Box) *recordingProxy {
@@ -51,8 +52,10 @@ func (a *recordingProxy) setTarget(b *boxproc.Box) {
 	a.target = &url.URL{Scheme: "http", Host: b.HTTPAddr}
 }
 
-// resetCookieJar makes the runs of a command one app that is open: that keeps its cookies until it is
-// started anew, which is this call, and the command forgets them after each run.
+// resetCookieJar gives the proxy a new, empty cookie jar, so that successive runs of a command-line
+// client behave like one running desktop app. The app keeps its cookies until it is restarted,
+// whereas the command forgets them after each run. Calling the method again simulates a restart of
+// the app.
 func (a *recordingProxy) resetCookieJar() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -68,7 +71,7 @@ func (a *recordingProxy) rewriteRequest(r *httputil.ProxyRequest) {
 	a.bodyBytes.Add(max(r.In.ContentLength, 0))
 	if a.jar != nil {
 		r.Out.Header.Del("Cookie")
-		for _, c := range a.jar.Cookies(r.Out.URL) { // all boxes have one host
+		for _, c := range a.jar.Cookies(r.Out.URL) { // all boxes share one host name
 			r.Out.AddCookie(c)
 		}
 	}
@@ -84,6 +87,7 @@ func (a *recordingProxy) modifyResponse(r *http.Response) error {
 	return nil
 }
 
+// countingReader adds the number of bytes read to a counter.
 type countingReader struct {
 	io.ReadCloser
 	total *atomic.Int64
@@ -95,10 +99,10 @@ func (c countingReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// requestLog are those of one run.
+// requestLog lists the requests of one run of a client, each as "METHOD PATH".
 type requestLog []string
 
-// takeRequests returns what was asked since the last call.
+// takeRequests returns the requests that were recorded since the previous call.
 func (a *recordingProxy) takeRequests() requestLog {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -107,7 +111,7 @@ func (a *recordingProxy) takeRequests() requestLog {
 	return recorded
 }
 
-// countPrefix returns how many begin so.
+// countPrefix returns the number of requests that start with prefix.
 func (r requestLog) countPrefix(prefix string) (n int) {
 	for _, request := range r {
 		if strings.HasPrefix(request, prefix) {
@@ -117,7 +121,7 @@ func (r requestLog) countPrefix(prefix string) (n int) {
 	return n
 }
 
-// countTransfers counts the files and parts that went up or down.
+// countTransfers returns the number of files and upload parts that were uploaded or downloaded.
 func (r requestLog) countTransfers() int {
 	return r.countPrefix("PUT /remote.php/") + r.countPrefix("GET /remote.php/")
 }

@@ -10,7 +10,8 @@ import (
 	"testing"
 )
 
-// TestCorruption_SingleBoxRepairsItself: the states of a box without friends go bad in every way, then its log.
+// TestCorruption_SingleBoxRepairsItself corrupts the state files of a box without peers in every
+// way, and then its raft log. The box must repair itself each time.
 func TestCorruption_SingleBoxRepairsItself(t *testing.T) {
 	t.Parallel()
 	c := newCircle(t, 1)

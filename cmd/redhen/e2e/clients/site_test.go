@@ -22,7 +22,8 @@ import (
 	"redhen/provision/testtier"
 )
 
-// wantCLIOutput runs the program at a box, and wants it to say something.
+// wantCLIOutput runs the redhen command against box i, and fails the test unless the output
+// contains wantText.
 func (c *testCircle) wantCLIOutput(t testing.TB, i int, wantText string, args ...string) {
 	t.Helper()
 	if out, _ := c.runCLI(i, "", args...); !strings.Contains(out, wantText) {
@@ -30,9 +31,9 @@ func (c *testCircle) wantCLIOutput(t testing.TB, i int, wantText string, args ..
 	}
 }
 
-// getAnonymously reads a page as a stranger.
+// getAnonymously fetches a page from box i as an anonymous visitor.
 func (c *testCircle) getAnonymously(ctx context.Context, i int, path string) (string, error) {
-	r, _ := http.NewRequestWithContext(ctx, http.MethodGet, c.boxes[i].URL()+path, nil) // the address is good
+	r, _ := http.NewRequestWithContext(ctx, http.MethodGet, c.boxes[i].URL()+path, nil) // the URL is valid
 	resp, err := http.DefaultClient.Do(r)
 	if err != nil {
 		return "", err
@@ -45,6 +46,7 @@ func (c *testCircle) getAnonymously(ctx context.Context, i int, path string) (st
 	return string(b), err
 }
 
+// waitForPageEverywhere waits until every box serves a page at path that contains wantText.
 func (c *testCircle) waitForPageEverywhere(path, wantText string) {
 	for i := range c.boxes {
 		c.eventually(path+" says "+wantText, func(ctx context.Context) error {
@@ -73,7 +75,8 @@ func copyToTempDir(t testing.TB, all fs.FS) string {
 	return dir
 }
 
-// checkSitePublishing is made of a folder, of a ZIP, by rclone, and of its own export.
+// checkSitePublishing publishes a site from a folder, from a ZIP file, through rclone, and from the
+// site's own export.
 func (c *testCircle) checkSitePublishing(t *testing.T) {
 	c.newKeeperSession(t)
 	from := copyToTempDir(t, mapFSFromTexts(map[string]string{"index.md": "# Eggs\n\nSee [when](open/hours).", "open/hours.md": "# At six\n\n[Back](/)", ".env": "secret"}))
@@ -92,7 +95,7 @@ func (c *testCircle) checkSitePublishing(t *testing.T) {
 	c.waitForPageEverywhere("/~eggs/open/hours", "At six")
 
 	home := t.TempDir()
-	obscured, _ := runProgram(t, home, c.appPassword, testtier.RequireTool(t, "rclone"), "obscure", "-") // a wrong one shows
+	obscured, _ := runProgram(t, home, c.appPassword, testtier.RequireTool(t, "rclone"), "obscure", "-") // a wrong result fails the steps below
 	remote := fmt.Sprintf(":webdav,url=%q,user=%s,pass=%s:", c.boxes[1].URL()+"/dav", testUser, strings.TrimSpace(obscured))
 	more := copyToTempDir(t, mapFSFromTexts(map[string]string{"public/prices.html": "<p>30 cents", "data/notes/a.json": "{}"}))
 	if out, err := runProgram(t, home, "", testtier.RequireTool(t, "rclone"), "copy", "--retries", "1", more, remote+"eggs"); err != nil {
@@ -115,7 +118,8 @@ func (c *testCircle) checkSitePublishing(t *testing.T) {
 	c.wantCLIOutput(t, 0, "for everybody in the world  by "+testUser, "site")
 }
 
-// checkPublishDuringReads publishes 200 files again and again, at one house after the other, while all are read.
+// checkPublishDuringReads publishes 200 files repeatedly, at one house after another, while
+// visitors read the site at all houses.
 func (c *testCircle) checkPublishDuringReads(t *testing.T) {
 	const files, editions = 200, 5
 	c.newKeeperSession(t)

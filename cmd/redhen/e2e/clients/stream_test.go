@@ -15,21 +15,23 @@ import (
 	"redhen/provision/testtier"
 )
 
-// streamSizeMiB is how large the file of TestStreaming_LargeFileAcrossBoxes is: -args -mib 4096 for one of 4 GiB.
+// streamSizeMiB is the size in MiB of the file that is streamed. Pass -args -mib 4096 for a 4 GiB
+// file.
 var streamSizeMiB = flag.Int64("mib", 512, "MiB of the file that is streamed through a box")
 
-// maxStreamingMemory is the most that a box may ever have had in memory while a file of
-// any size goes through it.
+// maxStreamingMemory is the limit for the peak resident memory of a box while a file of any size
+// passes through it.
 const maxStreamingMemory = 128 << 20
 
-// TestStreaming_LargeFileAcrossBoxes sends one large file through one box and reads it at another.
+// TestStreaming_LargeFileAcrossBoxes uploads one large file to one box and downloads it from
+// another.
 func TestStreaming_LargeFileAcrossBoxes(t *testing.T) {
 	t.Parallel()
 	runStreamingScenario(t)
 }
 
-// BenchmarkStreaming fails if any box needs more than maxStreamingMemory for that, also one that only
-// receives a copy.
+// BenchmarkStreaming runs the streaming scenario and fails if any box needs more than
+// maxStreamingMemory. This includes a box that only receives a copy.
 func BenchmarkStreaming(b *testing.B) { runStreamingScenario(b) }
 
 func runStreamingScenario(t testing.TB) {
@@ -58,7 +60,7 @@ func runStreamingScenario(t testing.TB) {
 
 var peakRSSPattern = regexp.MustCompile(`VmHWM:\s+(\d+) kB`)
 
-// peakMemory is the most memory that a box ever had, in bytes.
+// peakMemory returns the peak resident memory of box i so far, in bytes.
 func (c *testCircle) peakMemory(i int) int64 {
 	c.t.Helper()
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.boxes[i].PID()))

@@ -20,14 +20,16 @@ import (
 	"redhen/provision/testtier"
 )
 
-// One house is off while a laptop goes on at the other two. Those burn, and the first takes over.
-// The status tells the truth at each step, and the laptop uploads what only it still has.
+// TestTakeover_LaptopKeepsTheLastCopies keeps one house offline while a laptop continues to sync
+// with the other two. Those two houses are then lost, and the first house performs a takeover. The
+// status must be accurate at each step, and the laptop must upload the files that only it still
+// has.
 func TestTakeover_LaptopKeepsTheLastCopies(t *testing.T) {
 	t.Parallel()
 	c := newCircle(t, 3)
 	c.makeFolder(t, "work")
 	l := c.newLaptop(t, "nextcloudcmd", 1, "work")
-	l.writeFile("same.txt", 3, 1000) // without any, the client asks its user before it does anything
+	l.writeFile("same.txt", 3, 1000) // without an unchanged file, the client prompts its user before syncing
 	l.writeFile("changed.txt", 1, 1000)
 	l.mustSync()
 	c.waitUntilReplicated(0)
@@ -76,7 +78,7 @@ func TestTakeover_LaptopKeepsTheLastCopies(t *testing.T) {
 	other.mustSync()
 	got := other.fileHashes()
 	for name, want := range localFiles {
-		if name != "/changed.txt" && got[name] != want { // that one stays on the laptop, as a conflicted copy
+		if name != "/changed.txt" && got[name] != want { // that file stays on the laptop as a conflict copy
 			t.Errorf("%s was not uploaded again", name)
 		}
 	}

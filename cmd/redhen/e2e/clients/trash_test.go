@@ -12,7 +12,8 @@ import (
 	"redhen/appliance/health/status"
 )
 
-// TestFullDisk_PurgesTrashForNewFile fills the real disks of three houses.
+// TestFullDisk_PurgesTrashForNewFile fills the real disks of three houses, and checks that deleted
+// files are purged to make space for a new file.
 func TestFullDisk_PurgesTrashForNewFile(t *testing.T) {
 	t.Parallel()
 	dir, disks := t.TempDir(), map[string]func(int){}
@@ -39,7 +40,7 @@ func TestFullDisk_PurgesTrashForNewFile(t *testing.T) {
 		t.Errorf("what will not fit anyway: %v, %v", a, err)
 	}
 	written := c.putDurable(0, "new.mkv", 3, 6<<20)
-	c.eventually("the third house has heard of it", func(ctx context.Context) error { // two were enough for the answer
+	c.eventually("the third house has heard of it", func(ctx context.Context) error { // the write was acknowledged after two houses had it
 		_, err := c.downloadHash(ctx, 2, "new.mkv")
 		return err
 	})

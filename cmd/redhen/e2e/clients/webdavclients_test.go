@@ -28,8 +28,8 @@ import (
 	"redhen/provision/testtier"
 )
 
-// TestWebDAVClients_WorkAndDataSurvivesRestart has real programs use a circle of three houses, each at another
-// box; then all boxes start again, and everything is still there, at every box.
+// TestWebDAVClients_WorkAndDataSurvivesRestart has real WebDAV clients use a circle of three
+// houses, spread over the boxes. Then all boxes restart, and every box must still have everything.
 func TestWebDAVClients_WorkAndDataSurvivesRestart(t *testing.T) {
 	t.Parallel()
 	c := newCircle(t, 3)
@@ -42,7 +42,7 @@ func TestWebDAVClients_WorkAndDataSurvivesRestart(t *testing.T) {
 	t.Run("restart", func(t *testing.T) { c.checkRestartKeepsData(t) })
 }
 
-// litmusGoals are how many tests each suite must pass, and how many it runs.
+// litmusGoals returns, for each litmus suite, how many tests must pass and how many the suite runs.
 func litmusGoals() map[string][2]int {
 	return map[string][2]int{"basic": {16, 16}, "copymove": {13, 13}, "props": {29, 30}, "locks": {32, 34}, "http": {4, 4}}
 }
@@ -76,7 +76,8 @@ func (c *testCircle) checkLitmus(t testing.TB) {
 	}
 }
 
-// rcloneRunner returns a function that runs rclone with "box:" as the person's files at a box.
+// rcloneRunner returns a function that runs rclone. In its arguments, the prefix "box:" stands for
+// the test user's files at box i.
 func (c *testCircle) rcloneRunner(t testing.TB, i int) func(args ...string) (string, error) {
 	t.Helper()
 	rclone, home := testtier.RequireTool(t, "rclone"), t.TempDir()
@@ -95,8 +96,8 @@ func (c *testCircle) rcloneRunner(t testing.TB, i int) func(args ...string) (str
 	}
 }
 
-// writeAwkwardTree writes files with names that programs stumble over, many small ones and
-// a large one, below dir. It returns how many.
+// writeAwkwardTree writes a tree of files under dir and returns their number. The tree has file
+// names that clients often mishandle, many small files and one large file.
 func writeAwkwardTree(t testing.TB, dir string) (files int) {
 	small, large := 1000, int64(64<<20)
 	sizes := map[string]int64{
@@ -156,7 +157,7 @@ func (c *testCircle) checkRclone(t testing.TB) {
 	if err := os.Rename(filepath.Join(src, "many"), filepath.Join(src, "moved")); err != nil {
 		t.Fatal(err)
 	}
-	must(rcloneElsewhere("check", "--download", "--checkers", "8", src, "box:backup")) // another house
+	must(rcloneElsewhere("check", "--download", "--checkers", "8", src, "box:backup")) // at another house
 	must(rcloneElsewhere("sync", "--transfers", "8", "box:backup", downloadDir))
 	got, want := hashLocalTree(t, downloadDir), hashLocalTree(t, src)
 	if !maps.Equal(got, want) || len(want) != files {
@@ -164,7 +165,8 @@ func (c *testCircle) checkRclone(t testing.TB) {
 	}
 }
 
-// hashLocalTree hashes all files below dir, by their names as a box keeps them.
+// hashLocalTree hashes all files under dir. The keys are their paths, normalized as a box stores
+// them.
 func hashLocalTree(t testing.TB, dir string) map[string]fileHash {
 	t.Helper()
 	all := map[string]fileHash{}
@@ -173,7 +175,7 @@ func hashLocalTree(t testing.TB, dir string) map[string]fileHash {
 			return err
 		}
 		b, err := os.ReadFile(path)
-		all[norm.NFC.String(path[len(dir):])] = sha256.Sum256(b) // the form that a box keeps names in
+		all[norm.NFC.String(path[len(dir):])] = sha256.Sum256(b) // a box stores names in NFC
 		return err
 	})
 	if err != nil {
@@ -182,9 +184,9 @@ func hashLocalTree(t testing.TB, dir string) map[string]fileHash {
 	return all
 }
 
-// checkEquivalentNames writes files whose names differ only in case or in how an accent is
-// composed: a space holds one of them, the others are refused, and the rest of a
-// folder that a program synchronises arrives.
+// checkEquivalentNames writes files whose names differ only in case or in Unicode normalization. A
+// space holds only one of them, and rejects names that differ from it in case. The rest of a folder
+// that a client syncs must still arrive.
 func (c *testCircle) checkEquivalentNames(t testing.TB) {
 	c.makeFolder(t, "lookalikes")
 	first := c.putFile(0, "lookalikes/Readme.txt", 100, 1000)
@@ -195,7 +197,7 @@ func (c *testCircle) checkEquivalentNames(t testing.TB) {
 		}
 	}
 	c.putFile(0, "lookalikes/\u00e9t\u00e9.txt", 103, 1000)
-	newer := c.putFile(0, "lookalikes/e\u0301te\u0301.txt", 200, 1000) // the same name, so the next version
+	newer := c.putFile(0, "lookalikes/e\u0301te\u0301.txt", 200, 1000) // the same name, so this is a new version
 	want := map[string]fileHash{"lookalikes/Readme.txt": first.hash, "lookalikes/\u00e9t\u00e9.txt": newer.hash}
 	if got := c.hashRemoteTree(0, "lookalikes"); !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
@@ -217,13 +219,14 @@ func (c *testCircle) checkEquivalentNames(t testing.TB) {
 	}
 }
 
+// seededHash returns the hash of the n bytes that are generated from seed.
 func seededHash(seed uint64, n int64) fileHash {
 	src := newSeededReader(seed, n)
-	io.Copy(io.Discard, src) // reads from memory
+	io.Copy(io.Discard, src) // reads from memory and never fails
 	return src.hash()
 }
 
-// makeFolder makes a folder.
+// makeFolder creates a folder and waits until every box has it.
 func (c *testCircle) makeFolder(t testing.TB, dir string) {
 	t.Helper()
 	if a, err := c.davRequest(c.ctx, 0, "MKCOL", dir, nil); err != nil || a.statusCode != http.StatusCreated {
@@ -242,7 +245,7 @@ func (c *testCircle) makeFolder(t testing.TB, dir string) {
 func (c *testCircle) checkCadaver(t testing.TB) {
 	cadaver, home := testtier.RequireTool(t, "cadaver"), t.TempDir()
 	host, _, _ := strings.Cut(strings.TrimPrefix(c.boxes[2].URL(), "http://"), ":")
-	// Their own password, as people type it into a file manager, not one made for programs.
+	// Use the account password, as users type it into a file manager, instead of an app password.
 	netrc := fmt.Sprintf("machine %s login %s password %q\n", host, testUser, testPassword)
 	egg := filepath.Join(home, "egg.txt")
 	for file, text := range map[string]string{".netrc": netrc, "egg.txt": "laid at six"} {
@@ -266,7 +269,8 @@ func (c *testCircle) checkCadaver(t testing.TB) {
 	}
 }
 
-// checkCurl logs in by Digest, as Windows does, and uses what browsers and players use.
+// checkCurl logs in with Digest authentication, as Windows does, and tests the range and
+// conditional requests that browsers and media players use.
 func (c *testCircle) checkCurl(t testing.TB) {
 	curl, home := testtier.RequireTool(t, "curl"), t.TempDir()
 	file, other := filepath.Join(home, "f"), filepath.Join(home, "g")
@@ -282,7 +286,7 @@ func (c *testCircle) checkCurl(t testing.TB) {
 		if err != nil {
 			t.Fatalf("%v\n%s", err, boxproc.LastLines(out, 20))
 		}
-		return out[strings.LastIndex(out[:min(len(out), 4000)], "HTTP/1.1 "):] // the last answer: Digest takes two
+		return out[strings.LastIndex(out[:min(len(out), 4000)], "HTTP/1.1 "):] // the last response; Digest authentication takes two
 	}
 	var put string
 	c.eventually("curl's file is kept in two houses", func(context.Context) error {
@@ -293,7 +297,7 @@ func (c *testCircle) checkCurl(t testing.TB) {
 		return nil
 	})
 	etag := regexp.MustCompile(`(?m)^Etag: (".*")`).FindStringSubmatch(put)
-	if !regexp.MustCompile(`^HTTP/1.1 20[14] `).MatchString(put) || etag == nil { // 204: it was answered as kept in one house first
+	if !regexp.MustCompile(`^HTTP/1.1 20[14] `).MatchString(put) || etag == nil { // 204 if an earlier attempt was stored in only one house
 		t.Fatalf("PUT: %s", put)
 	}
 	for _, x := range []struct {
@@ -319,10 +323,11 @@ func (c *testCircle) checkCurl(t testing.TB) {
 	}
 }
 
-// checkDavfs mounts the files of the person as a folder of this machine, where that is possible.
+// checkDavfs mounts the test user's files on this machine with davfs2 and works with them. It fails
+// if the machine cannot mount WebDAV folders.
 func (c *testCircle) checkDavfs(t testing.TB) {
 	testtier.RequireTool(t, "mount.davfs")
-	home, err := os.MkdirTemp("", "redhen-davfs-") // davfs2 uses an account of its own
+	home, err := os.MkdirTemp("", "redhen-davfs-") // davfs2 runs as its own system user
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -350,7 +355,7 @@ func (c *testCircle) checkDavfs(t testing.TB) {
 			return
 		}
 		mounted = false
-		if out, err := runProgram(t, home, "", "umount.davfs", mountPoint); err != nil { // waits until all is written
+		if out, err := runProgram(t, home, "", "umount.davfs", mountPoint); err != nil { // waits until everything is written
 			t.Errorf("unmount: %v %s", err, out)
 			syscall.Unmount(mountPoint, syscall.MNT_DETACH)
 		}
@@ -368,7 +373,7 @@ func (c *testCircle) checkDavfs(t testing.TB) {
 	}
 }
 
-// exerciseMountedFolder does below dir what people do with files.
+// exerciseMountedFolder performs everyday file operations under dir.
 func (c *testCircle) exerciseMountedFolder(t testing.TB, dir string) {
 	t.Helper()
 	big, err := io.ReadAll(newSeededReader(7, 5<<20))
@@ -394,8 +399,8 @@ func (c *testCircle) exerciseMountedFolder(t testing.TB, dir string) {
 	}
 }
 
-// saveRepeatedlyByRename saves a file four times within seconds, as editors, sed -i and rsync do: write a
-// new one, rename it over the old.
+// saveRepeatedlyByRename saves a file four times within seconds in the way that editors, sed -i and
+// rsync do. It writes a new file and renames it over the old one.
 func saveRepeatedlyByRename(file string) error {
 	for _, text := range []string{"one", "two", "three", "four"} {
 		if err := errors.Join(os.WriteFile(file+".new", []byte(text), 0o644), os.Rename(file+".new", file)); err != nil {
@@ -405,7 +410,8 @@ func saveRepeatedlyByRename(file string) error {
 	return nil
 }
 
-// checkRestartKeepsData ends all boxes in good order and starts them: everything is there, at every box.
+// checkRestartKeepsData shuts all boxes down cleanly and restarts them. Every box must still have
+// everything.
 func (c *testCircle) checkRestartKeepsData(t testing.TB) {
 	c.waitUntilReplicated(0)
 	before := c.hashRemoteTree(0, "")

@@ -8,8 +8,9 @@ import (
 	"redhen/cmd/redhen/e2e/webdriver"
 )
 
-// TestSetup_ToleratesRepeatedSubmission: two tabs with the same form, a page that is loaded again, the button back:
-// all of them lead in, and nobody has to know which one was first.
+// TestSetup_ToleratesRepeatedSubmission submits the setup form from two tabs, reloads the page, and
+// presses the back button. Each of these leads into the box, so the user need not know which
+// submission came first.
 func TestSetup_ToleratesRepeatedSubmission(t *testing.T) {
 	mill := New(t).AddHome()
 	mill.startBox("mill")
@@ -35,8 +36,9 @@ func TestSetup_ToleratesRepeatedSubmission(t *testing.T) {
 	anna.enterHomePage("mill-lane.local")
 }
 
-// TestJoin_ReusesExistingAccount: whoever brings another box, and calls themselves as they do when they
-// log in, is greeted as who they are, and gets no second account without their files.
+// TestJoin_ReusesExistingAccount covers a user who adds a second box and enters the name that she
+// uses to log in. She is welcomed under her existing account, and does not get a second account
+// without her files.
 func TestJoin_ReusesExistingAccount(t *testing.T) {
 	s := New(t)
 	mill, oak := s.AddHome(), s.AddHome()
@@ -51,8 +53,9 @@ func TestJoin_ReusesExistingAccount(t *testing.T) {
 	anna.checkWelcomeAndEnter("Anna Brown", "anna.brown", "oak-street.local")
 }
 
-// TestSetup_WorksByIPAddressWithoutMDNS: some phones open no NAME.local. By its address the box lets them
-// in, too, whether they never found a name, or the box's own one alone is not found.
+// TestSetup_WorksByIPAddressWithoutMDNS covers phones that cannot open NAME.local. The box also
+// lets them in at its IP address, both when they resolve no name at all and when only the box's own
+// name fails to resolve.
 func TestSetup_WorksByIPAddressWithoutMDNS(t *testing.T) {
 	s := New(t)
 	mill, oak := s.AddHome(), s.AddHome()

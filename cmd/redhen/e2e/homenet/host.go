@@ -11,18 +11,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Host is a computer at a home's network.
+// Host is a simulated computer on a home network. It has its own network namespace.
 type Host struct {
 	Namespace string
 	Address   netip.Addr
 }
 
-// Command is a program that runs there.
+// Command returns a command that runs a program on the host.
 func (p Host) Command(ctx context.Context, name string, args ...string) *exec.Cmd {
 	return exec.CommandContext(ctx, "ip", append([]string{"netns", "exec", p.Namespace, name}, args...)...)
 }
 
-// Dial connects as a program there would, to an address without a name.
+// Dial connects as a program on the host would. The address must be numeric, not a host name.
 func (p Host) Dial(ctx context.Context, network, addr string) (c net.Conn, err error) {
 	nsErr := p.runInNamespace(func() { c, err = new(net.Dialer).DialContext(ctx, network, addr) })
 	if nsErr != nil {
@@ -31,7 +31,8 @@ func (p Host) Dial(ctx context.Context, network, addr string) (c net.Conn, err e
 	return c, err
 }
 
-// runInNamespace calls fn in the namespace: what is opened there stays there.
+// runInNamespace calls fn in the network namespace of the host. Sockets that fn opens stay in that
+// namespace.
 func (p Host) runInNamespace(fn func()) error {
 	originalNS, err := os.Open("/proc/thread-self/ns/net")
 	if err != nil {
@@ -50,7 +51,7 @@ func (p Host) runInNamespace(fn func()) error {
 	}
 	fn()
 	if err := unix.Setns(int(originalNS.Fd()), unix.CLONE_NEWNET); err != nil {
-		return err // the thread stays locked, and ends with its goroutine
+		return err // the thread stays locked and exits with its goroutine
 	}
 	runtime.UnlockOSThread()
 	return nil

@@ -10,15 +10,16 @@ import (
 	"syscall"
 )
 
-// namespaceStatusEnv is the variable of the environment by which this program knows that it runs in
-// its own namespaces; its value says what they lack.
+// namespaceStatusEnv is the environment variable that tells the test binary that it runs in its own
+// namespaces. Its value is statusReady, or else the reason why the namespaces are unusable.
 const (
 	namespaceStatusEnv = "REDHEN_HOMES"
 	statusReady        = "ready"
 )
 
-// Main runs the tests of a program once more, in namespaces of their own: networks, mounts
-// and processes. Where the machine gives none, they run as they are, and New fails them.
+// Main re-executes the test binary in new network, mount and PID namespaces, and runs the tests
+// there. If the machine does not allow namespaces, the tests run in the current process and [New]
+// fails them.
 func Main(tests func() int) int {
 	if os.Getenv(namespaceStatusEnv) != "" {
 		if err := setUpNamespaces(); err != nil {
@@ -52,7 +53,8 @@ func Main(tests func() int) int {
 	return 0
 }
 
-// UnavailableReason says why there can be no homes, empty when there can be one.
+// UnavailableReason returns the reason why home networks cannot be created, or the empty string if
+// they can.
 func UnavailableReason() string {
 	switch reason := os.Getenv(namespaceStatusEnv); reason {
 	case statusReady:
@@ -64,8 +66,9 @@ func UnavailableReason() string {
 	}
 }
 
-// setUpNamespaces makes the namespaces of this program a street: a folder for those of the homes, a
-// name server for every computer, its own at 127.0.0.1, and ways between the homes.
+// setUpNamespaces prepares the namespaces of this process for simulated home networks. It mounts a
+// private /run to hold their namespaces, makes every host use its own name server at 127.0.0.1, and
+// enables routing between the homes.
 func setUpNamespaces() error {
 	if _, err := exec.LookPath("ip"); err != nil {
 		return errors.New("ip is not installed: make setup")
@@ -73,12 +76,13 @@ func setUpNamespaces() error {
 	if err := syscall.Mount("", "/", "", syscall.MS_REC|syscall.MS_PRIVATE, ""); err != nil {
 		return fmt.Errorf("this machine gives no mounts: %w", err)
 	}
-	syscall.Mount("proc", "/proc", "proc", 0, "") // where it may not be, that of the machine does
+	syscall.Mount("proc", "/proc", "proc", 0, "") // if this is not permitted, the machine's /proc will do
 	resolvConf, err := filepath.EvalSymlinks("/etc/resolv.conf")
 	if err != nil {
 		return err
 	}
-	// What listens there, such as a cache of names, is none of the homes' business.
+	// Hide the machine's /run. The homes must not use services that listen there, such as a name
+	// cache.
 	if err := syscall.Mount("homes", "/run", "tmpfs", 0, ""); err != nil {
 		return fmt.Errorf("this machine gives no mounts: %w", err)
 	}
@@ -93,7 +97,7 @@ func setUpNamespaces() error {
 	return os.WriteFile("/proc/sys/net/ipv4/ip_forward", []byte("1"), 0)
 }
 
-// overrideFile has a file say something else, for this program alone.
+// overrideFile replaces the content of a file, but only in the mount namespace of this process.
 func overrideFile(path, text string) error {
 	if strings.HasPrefix(path, "/run/") {
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {

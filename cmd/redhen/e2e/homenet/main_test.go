@@ -9,7 +9,7 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// screenshotDir is where pictures of the pages go.
+// screenshotDir is the directory in which screenshots of the pages are saved.
 const screenshotDir = "../../../../out/screens"
 
 func TestMain(m *testing.M) { os.Exit(boxproc.RunTestsWithProgram(func() int { return Main(m.Run) })) }

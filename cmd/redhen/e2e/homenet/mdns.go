@@ -10,12 +10,12 @@ import (
 	"github.com/miekg/dns"
 )
 
-// mdnsGroupAddr is where questions for NAME.local go (RFC 6762).
+// mdnsGroupAddr is the multicast address to which queries for NAME.local are sent (RFC 6762).
 var mdnsGroupAddr = net.UDPAddr{IP: net.IPv4(224, 0, 0, 251), Port: 5353}
 
-// StartMDNSResolver has a computer find NAME.local as every phone does: it asks all that are on
-// its network. Programs there ask a name server at 127.0.0.1, which asks on. Other names
-// lead nowhere.
+// StartMDNSResolver lets the host resolve NAME.local by multicast DNS, as phones do. Programs on
+// the host query a name server at 127.0.0.1, which forwards the query to the local network. All
+// other names fail to resolve.
 func (p Host) StartMDNSResolver(t testing.TB) {
 	t.Helper()
 	var c net.PacketConn
@@ -26,13 +26,13 @@ func (p Host) StartMDNSResolver(t testing.TB) {
 	server := &dns.Server{PacketConn: c, Handler: dns.HandlerFunc(p.serveDNS)}
 	done := make(chan struct{})
 	go func() {
-		server.ActivateAndServe() // until its socket is closed
+		server.ActivateAndServe() // returns when its socket is closed
 		close(done)
 	}()
 	t.Cleanup(func() { c.Close(); <-done })
 }
 
-// serveDNS answers one question of a program.
+// serveDNS answers one DNS query from a program on the host.
 func (p Host) serveDNS(w dns.ResponseWriter, query *dns.Msg) {
 	reply := new(dns.Msg).SetReply(query)
 	defer w.WriteMsg(reply)
@@ -42,7 +42,7 @@ func (p Host) serveDNS(w dns.ResponseWriter, query *dns.Msg) {
 	}
 	q := query.Question[0]
 	if q.Qtype != dns.TypeA {
-		return // boxes have addresses of the other kind, too; none is known here
+		return // boxes also have IPv6 addresses, but this resolver returns none
 	}
 	found, ok := p.queryMDNS(q.Name)
 	if !ok {
@@ -52,7 +52,8 @@ func (p Host) serveDNS(w dns.ResponseWriter, query *dns.Msg) {
 	reply.Answer = []dns.RR{&dns.A{Hdr: dns.RR_Header{Name: q.Name, Rrtype: dns.TypeA, Class: dns.ClassINET, Ttl: 1}, A: found.AsSlice()}}
 }
 
-// queryMDNS asks everybody on the network three times, as RFC 6762 has it, and takes the first answer.
+// queryMDNS sends a multicast query up to three times, as RFC 6762 describes, and returns the first
+// answer.
 func (p Host) queryMDNS(name string) (found netip.Addr, ok bool) {
 	var c net.PacketConn
 	var err error
@@ -73,7 +74,7 @@ func (p Host) queryMDNS(name string) (found netip.Addr, ok bool) {
 		for {
 			n, _, err := c.ReadFrom(buf)
 			if err != nil {
-				break // the time is up
+				break // the read deadline has passed
 			}
 			if found, ok = parseARecord(buf[:n], name); ok {
 				return found, true
@@ -83,7 +84,7 @@ func (p Host) queryMDNS(name string) (found netip.Addr, ok bool) {
 	return found, false
 }
 
-// parseARecord reads what an answer says of a name.
+// parseARecord returns the IPv4 address that a DNS response gives for name.
 func parseARecord(response []byte, name string) (netip.Addr, bool) {
 	var m dns.Msg
 	if m.Unpack(response) != nil || !m.Response {

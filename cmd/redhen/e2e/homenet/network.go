@@ -1,7 +1,9 @@
-// Package homenet is a street of homes for tests of real boxes and real browsers. Every home
-// has a network of its own, on which its boxes answer at port 80 and for their names, as in
-// a house; the homes reach each other, and nothing else. All of it is made of Linux's
-// namespaces and ends with the program, however that ends. See Main.
+// Package homenet simulates home networks for tests of real boxes and real browsers. Each home has
+// its own LAN, on which its boxes listen on port 80 and answer queries for their names, as in a
+// real house. The homes can reach each other and nothing else.
+//
+// Everything is built from Linux namespaces, and disappears when the test binary exits for any
+// reason. See [Main].
 package homenet
 
 import (
@@ -12,21 +14,21 @@ import (
 	"testing"
 )
 
-// Network is what lies between the homes: the network of this program itself.
+// Network connects the homes to each other. It is the network namespace of the test binary itself.
 type Network struct {
 	t         testing.TB
 	homeCount int
 }
 
-// Home is the network of one house.
+// Home is the LAN of one house.
 type Home struct {
 	network      *Network
-	subnetNumber int // its addresses are 192.168.n.0/24
+	subnetNumber int // the subnet is 192.168.<subnetNumber>.0/24
 	hostCount    int
 }
 
-// New makes a street without homes, until the test ends. It fails the test
-// where the machine gives no namespaces.
+// New returns a network without any homes, which exists until the test ends. It fails the test if
+// the machine does not allow namespaces.
 func New(t testing.TB) *Network {
 	t.Helper()
 	if reason := UnavailableReason(); reason != "" {
@@ -35,7 +37,7 @@ func New(t testing.TB) *Network {
 	return &Network{t: t}
 }
 
-// AddHome adds a home.
+// AddHome adds a home to the network.
 func (s *Network) AddHome() *Home {
 	s.t.Helper()
 	s.homeCount++
@@ -47,7 +49,7 @@ func (s *Network) AddHome() *Home {
 	return h
 }
 
-// AddHost adds a computer to the home's network: a namespace of this name.
+// AddHost adds a host to the home's LAN. The host is a network namespace with the given name.
 func (h *Home) AddHost(name string) Host {
 	h.network.t.Helper()
 	h.hostCount++
@@ -64,7 +66,7 @@ func (h *Home) AddHost(name string) Host {
 	return p
 }
 
-// mustRun runs commands, and ends the test when one fails.
+// mustRun runs the commands in order, and fails the test if one of them fails.
 func (s *Network) mustRun(commands ...string) {
 	s.t.Helper()
 	for _, c := range commands {

@@ -12,21 +12,22 @@ import (
 	"redhen/cmd/redhen/e2e/webdriver"
 )
 
-// The passwords that people choose.
+// The passwords that the test users choose.
 const (
 	annaPassword  = "brown hens at noon"
 	benPassword   = "an oak and a robin"
 	claraPassword = "seven warm eggs"
 )
 
-// TestOnboarding_LogsInEveryNewUser: whoever begins a circle at redhen.local, joins it with a box of
-// their own or gets one as a gift, is greeted, reads by which name they log in, and is
-// led into their box at its own name by one press, without typing anything again.
+// TestOnboarding_LogsInEveryNewUser covers users who create a circle at redhen.local, join it with
+// their own box, or receive a box as a gift. Each user is welcomed and is shown their login name.
+// One tap then takes them to their box under its own host name, without typing anything again.
 func TestOnboarding_LogsInEveryNewUser(t *testing.T) {
 	runOnboardingScenario(t, webdriver.Chromium, webdriver.Config{})
 }
 
-// TestOnboarding_WorksInOtherBrowsers is the same in the other browsers, and without scripts.
+// TestOnboarding_WorksInOtherBrowsers runs the onboarding scenario in the other browsers, and
+// without JavaScript.
 func TestOnboarding_WorksInOtherBrowsers(t *testing.T) {
 	t.Run("Firefox", func(t *testing.T) { runOnboardingScenario(t, webdriver.Firefox, webdriver.Config{}) })
 	t.Run("WebKit", func(t *testing.T) { runOnboardingScenario(t, webdriver.WebKit, webdriver.Config{}) })
@@ -48,7 +49,7 @@ func runOnboardingScenario(t *testing.T, k webdriver.BrowserKind, cfg webdriver.
 	code := hill.startGiftBox(first)
 	hill.addUser(k, "clara", cfg).claimGiftBox(code)
 	anna.uploadSameNamePhotos("mill-lane.local")
-	// At another house they are who they are.
+	// The same account works at another house.
 	guest := oak.addUser(k, "guest", cfg)
 	guest.logIn("anna.brown", annaPassword, "oak-street.local")
 	invitation, err := first.InviteAccount(t.Context(), api.InviteUserRequest{FullName: "Dora Egg"})
@@ -58,7 +59,7 @@ func runOnboardingScenario(t *testing.T, k webdriver.BrowserKind, cfg webdriver.
 	oak.addUser(k, "dora", cfg).acceptInvitation(invitation.Code, "oak-street.local")
 }
 
-// createInviteLink is the link that brings a friend's box into the circle of this one.
+// createInviteLink returns a link with which a friend's box can join the circle of b.
 func (b *testBox) createInviteLink() string {
 	t := b.home.network.t
 	t.Helper()
@@ -69,8 +70,8 @@ func (b *testBox) createInviteLink() string {
 	return ticket.Link
 }
 
-// startGiftBox starts a box at this home that another one made for it; it returns the code of the
-// card that came with it.
+// startGiftBox has the box from prepare a gift box, and starts the gift box in this home. It
+// returns the code on the printed card that comes with the gift.
 func (h *Home) startGiftBox(from *testBox) string {
 	t := h.network.t
 	t.Helper()
@@ -86,7 +87,7 @@ func (h *Home) startGiftBox(from *testBox) string {
 	return g.ClaimCode
 }
 
-// createCircle begins a circle at the fresh box of this home.
+// createCircle creates a circle on the unclaimed box of the user's home.
 func (p *browserUser) createCircle() {
 	p.t.Helper()
 	p.navigate("http://redhen.local/")
@@ -100,12 +101,12 @@ func (p *browserUser) createCircle() {
 	p.checkWelcomeAndEnter("Anna Brown", "anna.brown", "mill-lane.local")
 }
 
-// joinCircle has the fresh box of this home join a friend's circle.
+// joinCircle has the unclaimed box of the user's home join a friend's circle.
 func (p *browserUser) joinCircle(link string) {
 	p.t.Helper()
 	p.navigate(link)
 	p.waitForText("Who are you?")
-	if p.noJS { // only a script sees what stands behind the #
+	if p.noJS { // only a script can read the URL fragment
 		p.fillFields("ticket", link)
 	} else {
 		p.waitForText("Your friend’s box answers. It belongs to Riverside, with these houses: Mill Lane.")
@@ -116,10 +117,10 @@ func (p *browserUser) joinCircle(link string) {
 	p.checkWelcomeAndEnter("Ben Carter", "ben", "oak-street.local")
 }
 
-// claimGiftBox takes over the box that was a gift.
+// claimGiftBox claims the box that the user received as a gift.
 func (p *browserUser) claimGiftBox(code string) {
 	p.t.Helper()
-	p.waitUntil("be asked who they are", func() bool { // the box is on its way into the circle
+	p.waitUntil("be asked who they are", func() bool { // the box is still joining the circle
 		p.navigate("http://redhen.local/")
 		_, err := p.FindElement("//main//*[@name='code']")
 		return err == nil
@@ -130,7 +131,8 @@ func (p *browserUser) claimGiftBox(code string) {
 	p.checkWelcomeAndEnter("Clara Dean", "clara", "hill-farm.local")
 }
 
-// checkWelcomeAndEnter: a person who just got an account is greeted, and goes in.
+// checkWelcomeAndEnter checks that a user with a new account is welcomed, and then continues to the
+// home page.
 func (p *browserUser) checkWelcomeAndEnter(name, login, host string) {
 	p.t.Helper()
 	p.waitForText("Welcome, "+name, login, host)
@@ -139,7 +141,8 @@ func (p *browserUser) checkWelcomeAndEnter(name, login, host string) {
 	p.capturePage("home-" + login)
 }
 
-// waitForStatusSummary: Home says this, and nothing of copies that are too young to count.
+// waitForStatusSummary waits until the home page shows the given status summary. The page must not
+// warn about copies that are too new to count.
 func (p *browserUser) waitForStatusSummary(summary string) {
 	p.t.Helper()
 	p.waitForText(summary)
@@ -148,6 +151,7 @@ func (p *browserUser) waitForStatusSummary(summary string) {
 	}
 }
 
+// enterHomePage taps "Go in" and waits for the home page at the given host.
 func (p *browserUser) enterHomePage(host string) {
 	p.t.Helper()
 	p.tap("Go in")
@@ -155,7 +159,7 @@ func (p *browserUser) enterHomePage(host string) {
 	p.waitForText("Three eggs to hatch", "Add photos")
 }
 
-// logIn finds the box of the house where this person is, and logs in there.
+// logIn finds the box of the house that the user is in, and logs in there.
 func (p *browserUser) logIn(login, password, host string) {
 	p.t.Helper()
 	p.navigate("http://redhen.local/")
@@ -169,7 +173,8 @@ func (p *browserUser) logIn(login, password, host string) {
 	p.waitForText("Backed up in", "Add photos")
 }
 
-// acceptInvitation opens an invitation at the box of the house where this person is, whoever made it.
+// acceptInvitation opens an invitation at the box of the house that the user is in, no matter which
+// box issued it.
 func (p *browserUser) acceptInvitation(code, host string) {
 	p.t.Helper()
 	p.navigate("http://redhen.local/welcome/" + code)
@@ -182,7 +187,8 @@ func (p *browserUser) acceptInvitation(code, host string) {
 	p.capturePage("home-invited")
 }
 
-// uploadSameNamePhotos chooses two that have one name, as phones give them: both arrive.
+// uploadSameNamePhotos uploads two photos that have the same file name, as photos from a phone
+// often do. It checks that both arrive.
 func (p *browserUser) uploadSameNamePhotos(host string) {
 	p.t.Helper()
 	var paths []string

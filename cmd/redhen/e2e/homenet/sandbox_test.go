@@ -14,8 +14,9 @@ import (
 	"redhen/cmd/redhen/e2e/webdriver"
 )
 
-// TestSite_CannotEscapeSandbox: at the box's name, at its address, and at localhost, where browsers do what they do on https,
-// a site has all its files, and gets at nothing else.
+// TestSite_CannotEscapeSandbox checks that a hosted site can load all of its own files and can
+// access nothing else. It opens the site at the box's host name, at its IP address, and at
+// localhost, where browsers behave as they do over HTTPS.
 func TestSite_CannotEscapeSandbox(t *testing.T) {
 	for _, k := range []webdriver.BrowserKind{webdriver.Chromium, webdriver.WebKit} {
 		t.Run(k.Name, func(t *testing.T) { runSandboxScenario(t, k) })
@@ -47,7 +48,8 @@ func runSandboxScenario(t *testing.T, k webdriver.BrowserKind) {
 		anna.runSandboxProbes(origin)
 	}
 
-	// Her address, passed on to a browser in which nobody is logged in, does not make its person Anna.
+	// If Anna passes her URL to a browser in which nobody is logged in, that browser must not be
+	// treated as Anna.
 	anna.navigate("http://localhost/~nosy/")
 	anna.waitForText("A nosy site")
 	annaURL, err := anna.URL()
@@ -56,7 +58,8 @@ func runSandboxScenario(t *testing.T, k webdriver.BrowserKind) {
 	anna.waitForText("This site is for the people of a circle")
 }
 
-// publishProbeSites begins a circle in which Anna has a private picture, and Eve two sites.
+// publishProbeSites creates a circle in which Anna has a private picture and Eve has two sites that
+// probe the sandbox.
 func (b *testBox) publishProbeSites() {
 	t := b.home.network.t
 	t.Helper()
@@ -81,7 +84,8 @@ func (b *testBox) publishProbeSites() {
 	}
 }
 
-// runSandboxProbes has somebody who is logged in as Anna use the nosy site, and be none the worse.
+// runSandboxProbes opens the probe site while logged in as Anna. It checks that the site works,
+// that its attempts to escape fail, and that Anna's session is unaffected.
 func (p *browserUser) runSandboxProbes(origin string) {
 	p.t.Helper()
 	const picture = "/get/anna/hen.jpg"
@@ -99,6 +103,8 @@ func (p *browserUser) runSandboxProbes(origin string) {
 	}
 }
 
+// checkProbesPassed waits until the probe page has finished, and fails the test unless all of its
+// checks passed.
 func (p *browserUser) checkProbesPassed() {
 	p.t.Helper()
 	if p.waitForText(sandboxprobe.FinishedText); !strings.Contains(p.pageText(), sandboxprobe.PassedText) {

@@ -12,8 +12,9 @@ import (
 	"redhen/cmd/redhen/e2e/webdriver"
 )
 
-// TestShareLink_OpensByLocalHostName: the address that the page gives is opened as it stands, by a guest whose phone never saw the
-// circle. The house burns, and the same key shows her photo at the other one, by that house's name.
+// TestShareLink_OpensByLocalHostName checks that a guest whose phone has never visited the circle
+// can open a share link exactly as the page displays it. After the house is lost, the same link key
+// shows her photo at the other house, under that house's host name.
 func TestShareLink_OpensByLocalHostName(t *testing.T) {
 	s := New(t)
 	mill, oak := s.AddHome(), s.AddHome()

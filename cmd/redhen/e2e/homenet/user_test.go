@@ -17,18 +17,19 @@ import (
 	"redhen/provision/testtier"
 )
 
-// pageTimeout is how long a page may take to show what is waited for: machines that run all
-// tests at once are slow.
+// pageTimeout is how long a test waits for a page to show something. It is generous because
+// machines that run all tests at once are slow.
 const pageTimeout = time.Minute
 
-// testBox is a box at home, which answers for its names there.
+// testBox is a box on a home network, where it answers queries for its names.
 type testBox struct {
 	*boxproc.Box
 	Host
 	home *Home
 }
 
-// startBox starts a box at this home. Nothing is hurried for it: its first minutes are those that people get.
+// startBox starts a box in this home. No timers are shortened, so the box's first minutes are the
+// same as for real users.
 func (h *Home) startBox(name string, flags ...string) *testBox {
 	t := h.network.t
 	t.Helper()
@@ -49,7 +50,7 @@ func (h *Home) startBox(name string, flags ...string) *testBox {
 	return &testBox{b, at, h}
 }
 
-// browserUser is somebody with a phone, at home.
+// browserUser is a user with a phone browser on a home network.
 type browserUser struct {
 	*webdriver.Browser
 	t           testing.TB
@@ -57,7 +58,8 @@ type browserUser struct {
 	noJS        bool
 }
 
-// addUser gives somebody a phone at this home.
+// addUser adds a host that resolves names by multicast DNS to this home, and starts a browser on
+// it.
 func (h *Home) addUser(k webdriver.BrowserKind, name string, cfg webdriver.Config) *browserUser {
 	h.network.t.Helper()
 	at := h.AddHost(name)
@@ -65,7 +67,7 @@ func (h *Home) addUser(k webdriver.BrowserKind, name string, cfg webdriver.Confi
 	return h.addUserOnHost(at, k, cfg)
 }
 
-// addUserOnHost gives somebody a phone that is there already.
+// addUserOnHost starts a browser on an existing host.
 func (h *Home) addUserOnHost(at Host, k webdriver.BrowserKind, cfg webdriver.Config) *browserUser {
 	t := h.network.t
 	t.Helper()
@@ -73,7 +75,8 @@ func (h *Home) addUserOnHost(at Host, k webdriver.BrowserKind, cfg webdriver.Con
 	return &browserUser{Browser: k.Start(t, cfg), t: t, browserKind: k, noJS: cfg.DisableJavaScript}
 }
 
-// mustSucceed does something, and ends the test with what the page shows when it cannot be done.
+// mustSucceed fails the test with the content of the page if err is not nil. The argument what
+// describes the step.
 func (p *browserUser) mustSucceed(what string, err error) {
 	p.t.Helper()
 	if err != nil {
@@ -81,6 +84,7 @@ func (p *browserUser) mustSucceed(what string, err error) {
 	}
 }
 
+// failWithPage saves a screenshot and ends the test with the URL and text of the page.
 func (p *browserUser) failWithPage(what string) {
 	p.t.Helper()
 	at, _ := p.URL()
@@ -88,8 +92,8 @@ func (p *browserUser) failWithPage(what string) {
 	p.t.Fatalf("%s: %s\n%s says:\n%s", p.browserKind.Name, what, at, boxproc.LastLines(p.pageText(), 25))
 }
 
-// capturePage keeps pictures of a page in out/screens, in the night tier. Chromium's show all of it,
-// in light and dark colours.
+// capturePage saves screenshots of the page in out/screens, but only in the night tier. With
+// Chromium, they show the entire page in both the light and the dark colour scheme.
 func (p *browserUser) capturePage(page string) {
 	if !testtier.Night {
 		return
@@ -119,13 +123,13 @@ func (p *browserUser) saveScreenshot(name string, capture func() ([]byte, error)
 	}
 }
 
-// navigate types an address.
+// navigate navigates to a URL.
 func (p *browserUser) navigate(url string) {
 	p.t.Helper()
 	p.mustSucceed("open "+url, p.Open(url))
 }
 
-// pageText is what the page says now, nothing between two pages.
+// pageText returns the current text of the page, or the empty string during a navigation.
 func (p *browserUser) pageText() string {
 	body, err := p.FindElement("//body")
 	if err != nil {
@@ -135,7 +139,8 @@ func (p *browserUser) pageText() string {
 	return text
 }
 
-// waitForText waits until the page says all of these. Without scripts, people look again.
+// waitForText waits until the page contains all of the given texts. Without JavaScript it taps
+// "Look again", as a user would.
 func (p *browserUser) waitForText(wants ...string) {
 	p.t.Helper()
 	lastRefresh := time.Now()
@@ -155,7 +160,7 @@ func (p *browserUser) waitForText(wants ...string) {
 	})
 }
 
-// waitForHost waits until the browser shows a page of this host.
+// waitForHost waits until the browser shows a page of the given host.
 func (p *browserUser) waitForHost(host string) {
 	p.t.Helper()
 	p.waitUntil("be at "+host, func() bool {
@@ -167,14 +172,14 @@ func (p *browserUser) waitForHost(host string) {
 
 func (p *browserUser) waitUntil(what string, done func() bool) {
 	p.t.Helper()
-	for deadline := time.Now().Add(pageTimeout); !done(); time.Sleep(50 * time.Millisecond) { // a real browser
+	for deadline := time.Now().Add(pageTimeout); !done(); time.Sleep(50 * time.Millisecond) { // polls a real browser
 		if time.Now().After(deadline) {
 			p.failWithPage("waits to " + what)
 		}
 	}
 }
 
-// fillFields types into the fields of these names, given as pairs of name and text.
+// fillFields types into form fields. The arguments are pairs of a field name and a text.
 func (p *browserUser) fillFields(pairs ...string) {
 	p.t.Helper()
 	for i := 0; i+1 < len(pairs); i += 2 {
@@ -184,7 +189,7 @@ func (p *browserUser) fillFields(pairs ...string) {
 	}
 }
 
-// tap touches the link or button with this text, as soon as it is there.
+// tap taps the link or button with the given text as soon as it appears.
 func (p *browserUser) tap(text string) {
 	p.t.Helper()
 	path := "//main//*[self::a or self::button or self::summary or self::label][contains(normalize-space(.), " + strconv.Quote(text) + ")]"

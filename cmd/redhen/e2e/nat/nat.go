@@ -1,7 +1,9 @@
-// Package nat is an internet of network namespaces for tests of real boxes behind the
-// kernel's own NAT: a host that anybody can call, homes behind routers, and between
-// them a process that delays every packet, since the kernel's own delay (netem) is
-// not everywhere. It needs root, ip and nft of Debian's packages, and /dev/net/tun.
+// Package nat simulates the internet with network namespaces, so that tests can run real boxes
+// behind the kernel's own NAT. The simulation has a publicly reachable host, home networks behind
+// routers, and a process between them that delays every packet. A process does the delaying because
+// the kernel's netem is not available everywhere.
+//
+// The package needs root, the ip and nft commands from Debian's packages, and /dev/net/tun.
 package nat
 
 import (
@@ -15,23 +17,24 @@ import (
 	"unsafe"
 )
 
-// Lab is the internet and what is on it. Namespaces bear the name of the lab.
+// Lab is a simulated internet with its hosts and home networks. The names of its namespaces start
+// with the name of the lab.
 type Lab struct {
 	name       string
 	homeCount  int
-	namespaces []string // namespaces, in order
+	namespaces []string // in order of creation
 }
 
-// Home is a router, and one box behind it.
+// Home is a home network, which consists of a NAT router and one box behind it.
 type Home struct {
-	RouterNamespace, BoxNamespace string // namespaces
+	RouterNamespace, BoxNamespace string // names of the network namespaces
 	lab                           *Lab
 	subnetIndex                   int
 	addressChanges                int
 }
 
-// New makes the internet, without any host on it. Close removes it, also when New
-// failed: then the error says what this machine lacks.
+// New creates a simulated internet without any hosts. The caller must call [Lab.Close] even if New
+// fails. In that case the error says what this machine lacks.
 func New(name string) (*Lab, error) {
 	l := &Lab{name: name}
 	return l, l.runCommands(
@@ -41,17 +44,18 @@ func New(name string) (*Lab, error) {
 	)
 }
 
-// Close removes the namespaces, and with them all that is in them.
+// Close deletes the lab's namespaces and everything in them.
 func (l *Lab) Close() {
 	for _, ns := range l.namespaces {
-		l.runCommand("ip netns del " + ns) // best effort: what is left says so to the next run
+		l.runCommand("ip netns del " + ns) // best effort: the next run reports a leftover namespace
 	}
 }
 
-// BackboneNamespace is the namespace in the middle.
+// BackboneNamespace returns the name of the namespace that routes between all hosts and homes.
 func (l *Lab) BackboneNamespace() string { return l.name + "net" }
 
-// runCommands runs commands until one fails; @ stands for the name of the lab.
+// runCommands runs commands until one fails. An @ in a command is replaced with the name of the
+// lab.
 func (l *Lab) runCommands(commands ...string) error {
 	for _, c := range commands {
 		if err := l.runCommand(strings.ReplaceAll(c, "@", l.name)); err != nil {
@@ -61,6 +65,8 @@ func (l *Lab) runCommands(commands ...string) error {
 	return nil
 }
 
+// runCommand runs one command. If the command creates a namespace, the lab records it for
+// [Lab.Close].
 func (l *Lab) runCommand(command string) error {
 	args := strings.Fields(command)
 	out, err := exec.Command(args[0], args[1:]...).CombinedOutput()
@@ -73,7 +79,7 @@ func (l *Lab) runCommand(command string) error {
 	return nil
 }
 
-// AddHost adds a host with an address of its own, 8.1.0.2, and returns its namespace.
+// AddHost adds a host with the public address 8.1.0.2 and returns the name of its namespace.
 func (l *Lab) AddHost() (string, error) {
 	return l.name + "host", l.runCommands(
 		"ip netns add @host",
@@ -88,8 +94,8 @@ func (l *Lab) AddHost() (string, error) {
 	)
 }
 
-// AddHome adds a home. Its router masquerades: like most homes', or with a fresh random
-// port for each connection.
+// AddHome adds a home network whose router masquerades. If randomPorts is true, the router picks a
+// new random source port for each connection. Otherwise it behaves like most home routers.
 func (l *Lab) AddHome(randomPorts bool) (*Home, error) {
 	l.homeCount++
 	h := &Home{lab: l, subnetIndex: l.homeCount, RouterNamespace: fmt.Sprintf("%sr%d", l.name, l.homeCount), BoxNamespace: fmt.Sprintf("%sb%d", l.name, l.homeCount)}
@@ -122,8 +128,9 @@ func (l *Lab) AddHome(randomPorts bool) (*Home, error) {
 		"ip netns exec "+h.RouterNamespace+" nft add chain ip guard pass { type filter hook forward priority 0 ; policy drop ; }",
 		"ip netns exec "+h.RouterNamespace+" nft add rule ip guard pass iifname lan accept",
 		"ip netns exec "+h.RouterNamespace+" nft add rule ip guard pass ct state established,related accept",
-		// What comes unasked ends at the router without a trace, as in every home: let in, it
-		// would take the port that a punch needs, and no answer to it may refuse the punch.
+		// The router silently drops unsolicited packets, as every home router does. An accepted
+		// packet would occupy the port that hole punching needs, and a reply to it could make the
+		// hole punch fail.
 		"ip netns exec "+h.RouterNamespace+" nft add chain ip guard self { type filter hook input priority 0 ; policy accept ; }",
 		"ip netns exec "+h.RouterNamespace+" nft add rule ip guard self iifname wan ct state new drop",
 	)
@@ -133,8 +140,8 @@ func (l *Lab) AddHome(randomPorts bool) (*Home, error) {
 	return h, h.setPublicAddress(2)
 }
 
-// ChangePublicAddress gives the home another public address, as a nightly reconnect does; the router
-// forgets all that it had mapped.
+// ChangePublicAddress gives the home a new public address, as a provider's nightly reconnect does.
+// The router loses all of its NAT mappings.
 func (h *Home) ChangePublicAddress() error {
 	h.addressChanges++
 	old := fmt.Sprintf("8.1.%d.%d/24", h.subnetIndex, 1+h.addressChanges)
@@ -144,6 +151,8 @@ func (h *Home) ChangePublicAddress() error {
 	return h.setPublicAddress(2 + h.addressChanges)
 }
 
+// setPublicAddress assigns the router the public address that ends in lastOctet, and sets its
+// default route.
 func (h *Home) setPublicAddress(lastOctet int) error {
 	return h.lab.runCommands(
 		fmt.Sprintf("ip -n %s addr add 8.1.%d.%d/24 dev wan", h.RouterNamespace, h.subnetIndex, lastOctet),
@@ -151,12 +160,13 @@ func (h *Home) setPublicAddress(lastOctet int) error {
 	)
 }
 
-// BlockUDP has the router of the home let no UDP pass.
+// BlockUDP makes the home's router drop all forwarded UDP packets.
 func (h *Home) BlockUDP() error {
 	return h.lab.runCommands("ip netns exec " + h.RouterNamespace + " nft insert rule ip guard pass meta l4proto udp drop")
 }
 
-// RouteThroughDevice has what enters the middle pass the device of Delay first.
+// RouteThroughDevice routes every packet that enters the backbone namespace through the device that
+// [DelayPackets] created.
 func (l *Lab) RouteThroughDevice(device string) error {
 	return l.runCommands(
 		"ip -n @net link set "+device+" up",
@@ -164,8 +174,9 @@ func (l *Lab) RouteThroughDevice(device string) error {
 	)
 }
 
-// DelayPackets passes every packet on after a while, through a new device of that name in the
-// network namespace of this process, until it fails. ready is called once the device is there.
+// DelayPackets creates a TUN device with the given name in this process's network namespace and
+// forwards every packet on it after the delay d. It calls ready once the device exists, and returns
+// only on error.
 func DelayPackets(device string, d time.Duration, ready func()) error {
 	fd, err := OpenTun(device)
 	if err != nil {
@@ -173,7 +184,7 @@ func DelayPackets(device string, d time.Duration, ready func()) error {
 	}
 	defer syscall.Close(fd)
 	ready()
-	var mu sync.Mutex // a packet is one write
+	var mu sync.Mutex // serializes writes; each packet is one write
 	buf := make([]byte, 64<<10)
 	for {
 		n, err := syscall.Read(fd, buf)
@@ -187,12 +198,13 @@ func DelayPackets(device string, d time.Duration, ready func()) error {
 		time.AfterFunc(d, func() {
 			mu.Lock()
 			defer mu.Unlock()
-			syscall.Write(fd, packet) // what does not fit is lost, as on any line
+			syscall.Write(fd, packet) // a packet that does not fit is dropped, as on a real link
 		})
 	}
 }
 
-// OpenTun makes a device whose packets this process reads and writes, and returns its descriptor (Linux, if_tun.h).
+// OpenTun creates a TUN device and returns the file descriptor through which this process reads and
+// writes its packets. See if_tun.h in Linux.
 func OpenTun(name string) (int, error) {
 	const (
 		ioctlTunSetIff = 0x400454ca // TUNSETIFF

@@ -24,7 +24,7 @@ import (
 )
 
 const (
-	delayDeviceEnv = "REDHEN_TEST_DELAY" // this process is the one that delays
+	delayDeviceEnv = "REDHEN_TEST_DELAY" // set in the child process that delays packets
 	oneWayDelay    = 20 * time.Millisecond
 	waitTimeout    = 2 * time.Minute
 	password       = "mia likes good eggs"
@@ -34,7 +34,7 @@ const (
 
 func TestMain(m *testing.M) {
 	if device := os.Getenv(delayDeviceEnv); device != "" {
-		go func() { // ends with the parent
+		go func() { // exit when the parent process does
 			io.Copy(io.Discard, os.Stdin)
 			os.Exit(0)
 		}()
@@ -44,7 +44,7 @@ func TestMain(m *testing.M) {
 	os.Exit(boxproc.RunTestsWithProgram(m.Run))
 }
 
-// newTestLab makes the internet, with its delay.
+// newTestLab creates a simulated internet that delays packets.
 func newTestLab(t *testing.T) *Lab {
 	t.Helper()
 	if os.Geteuid() != 0 {
@@ -64,7 +64,7 @@ func newTestLab(t *testing.T) *Lab {
 	return l
 }
 
-// startDelayProcess starts the process that delays packets.
+// startDelayProcess starts the child process that delays packets.
 func startDelayProcess(t *testing.T, l *Lab) {
 	t.Helper()
 	const device = "slow0"
@@ -94,7 +94,7 @@ func startDelayProcess(t *testing.T, l *Lab) {
 	}
 }
 
-// startBox starts a box in a namespace.
+// startBox starts a box in a network namespace.
 func startBox(t *testing.T, namespace string) *boxproc.Box {
 	t.Helper()
 	dir := t.TempDir()
@@ -114,7 +114,8 @@ func startBox(t *testing.T, namespace string) *boxproc.Box {
 	return b
 }
 
-// createCircle makes one circle of the boxes, by tickets.
+// createCircle creates a circle on the first box, has the other boxes join it by ticket, and adds
+// the user mia. It returns an app password for mia.
 func createCircle(t *testing.T, boxes ...*boxproc.Box) (appPassword string) {
 	t.Helper()
 	ctx, end := context.WithTimeout(t.Context(), waitTimeout)
@@ -143,7 +144,7 @@ func createCircle(t *testing.T, boxes ...*boxproc.Box) (appPassword string) {
 	return d.Password
 }
 
-// waitForStatus waits until a box's report is as it should be, and returns how long that took.
+// waitForStatus waits until the box's status report satisfies cond, and returns how long that took.
 func waitForStatus(t *testing.T, b *boxproc.Box, what string, cond func(status.Report) bool) time.Duration {
 	t.Helper()
 	started := time.Now()
@@ -161,7 +162,8 @@ func waitForStatus(t *testing.T, b *boxproc.Box, what string, cond func(status.R
 
 func isSettled(r status.Report) bool { return r.IsFullyReplicated() }
 
-// isReachedVia says how a house is reached in a report.
+// isReachedVia returns a condition that holds if a status report shows the named house as reached
+// in the given way.
 func isReachedVia(name string, how status.ConnectionKind) func(status.Report) bool {
 	return func(r status.Report) bool {
 		for _, h := range r.Houses {
@@ -173,7 +175,7 @@ func isReachedVia(name string, how status.ConnectionKind) func(status.Report) bo
 	}
 }
 
-// rcloneCommand begins a command of rclone in the box's namespace.
+// rcloneCommand returns an rclone command, not yet started, that runs in the box's namespace.
 func rcloneCommand(t *testing.T, b *boxproc.Box, appPassword string, args ...string) *exec.Cmd {
 	t.Helper()
 	obscured, err := exec.Command("rclone", "obscure", appPassword).Output()
@@ -186,7 +188,8 @@ func rcloneCommand(t *testing.T, b *boxproc.Box, appPassword string, args ...str
 	return cmd
 }
 
-// capturePackets records what passes a namespace's network until it is closed, and returns it.
+// capturePackets starts to capture the network traffic of a namespace. The returned function stops
+// the capture and returns it.
 func capturePackets(t *testing.T, namespace string) (stop func() []byte) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "tap.pcap")
@@ -199,12 +202,12 @@ func capturePackets(t *testing.T, namespace string) (stop func() []byte) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	bufio.NewReader(stderr).ReadString('\n') // it listens
+	bufio.NewReader(stderr).ReadString('\n') // wait until tcpdump is listening
 	ended := false
 	end := func() {
 		if !ended {
 			cmd.Process.Signal(syscall.SIGTERM)
-			go io.Copy(io.Discard, stderr) // until it ends
+			go io.Copy(io.Discard, stderr) // drain until tcpdump exits
 			cmd.Wait()
 			ended = true
 		}
@@ -220,7 +223,7 @@ func capturePackets(t *testing.T, namespace string) (stop func() []byte) {
 	}
 }
 
-// writeMarkedFile is a file of a size that bears a marker in every kilobyte.
+// writeMarkedFile writes a file of the given size that contains a marker string in every kilobyte.
 func writeMarkedFile(t *testing.T, size int) (path, marker string, content []byte) {
 	t.Helper()
 	raw := make([]byte, 16)
@@ -228,7 +231,7 @@ func writeMarkedFile(t *testing.T, size int) (path, marker string, content []byt
 	marker = hex.EncodeToString(raw)
 	filler := make([]byte, 1024-len(marker))
 	for len(content) < size {
-		rand.Read(filler) // or chunks would be the same
+		rand.Read(filler) // otherwise the chunks would be identical
 		content = append(append(content, marker...), filler...)
 	}
 	path = filepath.Join(t.TempDir(), "photo.jpg")
@@ -238,9 +241,9 @@ func writeMarkedFile(t *testing.T, size int) (path, marker string, content []byt
 	return path, marker, content
 }
 
-// Rule: boxes behind the kernel's NAT pair by ticket and are a circle; what those routers
-// allow is direct, the rest passes the host that can be called, which sees no plain text; and
-// a copy under which the address of the house changes ends whole.
+// Boxes behind the kernel's NAT pair by ticket and form a circle. They connect directly where the
+// routers allow it. Otherwise the public host relays their traffic, and that host never sees
+// plaintext. An upload completes intact even if the house's public address changes while it runs.
 func TestNAT_BoxesPairAndSurviveAddressChange(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -288,7 +291,7 @@ func uploadDuringAddressChange(t *testing.T, _ *Lab, home *Home, boxes []*boxpro
 	if err := up.Start(); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(2 * time.Second) // the copy is under way
+	time.Sleep(2 * time.Second) // let the upload get under way
 	if err := home.ChangePublicAddress(); err != nil {
 		t.Error(err)
 	}
@@ -314,7 +317,7 @@ func uploadDuringAddressChange(t *testing.T, _ *Lab, home *Home, boxes []*boxpro
 	}
 }
 
-// Rule: the recording would show plain text if there was any.
+// The packet capture would show plaintext if there were any.
 func TestCapturePackets_SeesPlaintext(t *testing.T) {
 	l := newTestLab(t)
 	host, err := l.AddHost()

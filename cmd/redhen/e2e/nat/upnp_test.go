@@ -18,7 +18,8 @@ import (
 	"redhen/provision/testtier"
 )
 
-// startUPnP runs miniupnpd on the router of a home, with the chains that its nft_init.sh makes.
+// startUPnP runs miniupnpd on a home's router, with the nftables chains that miniupnpd's
+// nft_init.sh creates.
 func startUPnP(t *testing.T, h *Home) {
 	t.Helper()
 	nft := "ip netns exec " + h.RouterNamespace + " nft add "
@@ -50,7 +51,7 @@ func TestUPnP_MapsWebPortsOnlyWithPublicName(t *testing.T) {
 	}
 	startUPnP(t, h)
 	upnpc := func(args ...string) []byte {
-		out, _ := exec.Command("ip", append([]string{"netns", "exec", h.BoxNamespace, testtier.RequireTool(t, "upnpc")}, args...)...).CombinedOutput() // awaitPorts shows it
+		out, _ := exec.Command("ip", append([]string{"netns", "exec", h.BoxNamespace, testtier.RequireTool(t, "upnpc")}, args...)...).CombinedOutput() // awaitPorts prints the output on failure
 		return out
 	}
 	awaitPorts := func(when string, want ...string) {

@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// newSelfSignedCert is that of the authority's own pages.
+// newSelfSignedCert returns a self-signed TLS certificate for the certificate authority's own HTTPS
+// endpoint.
 func newSelfSignedCert() (tls.Certificate, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

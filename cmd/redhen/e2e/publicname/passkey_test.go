@@ -15,7 +15,8 @@ import (
 	"redhen/cmd/redhen/e2e/webdriver"
 )
 
-// passkeyBrowser is Chromium with a virtual authenticator, that trusts the authority.
+// passkeyBrowser is a Chromium instance that has a virtual WebAuthn authenticator and trusts the
+// test certificate authority.
 type passkeyBrowser struct {
 	t   testing.TB
 	ctx context.Context
@@ -49,7 +50,7 @@ func (b *passkeyBrowser) runSteps(what string, steps ...chromedp.Action[chromedp
 	}
 }
 
-// pageText is what the page says, with its address.
+// pageText returns the URL and the visible text of the current page.
 func (b *passkeyBrowser) pageText() string {
 	ctx, cancel := context.WithTimeout(b.ctx, defaultTimeout)
 	defer cancel()
@@ -60,9 +61,10 @@ func (b *passkeyBrowser) pageText() string {
 	return text
 }
 
-// checkPasskeyLoginFailover: a person far from every house opens the circle's name, makes a passkey, logs in with
-// it through a box that only passes on; the house that served burns, and the next click works. It
-// returns that house.
+// checkPasskeyLoginFailover has a user outside all houses open the circle's domain, register a
+// passkey, and log in with it through a box that only forwards traffic. It then kills the box that
+// served the user and checks that the next click still works. It returns the house of the killed
+// box.
 func (v *testEnv) checkPasskeyLoginFailover() (served houseConfig) {
 	v.t.Helper()
 	if err := v.boxes["gate"].SetServeVisitors(v.t.Context(), false); err != nil {

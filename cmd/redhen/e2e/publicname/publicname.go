@@ -1,7 +1,7 @@
-// Package publicname is a small internet inside one network namespace, for tests of a
-// circle's public name: a name server that takes signed updates (Knot, of Debian's
-// packages), an authority that gives certificates (Pebble, of Let's Encrypt), and the
-// loopback addresses on which boxes have their doors. It needs root.
+// Package publicname simulates a small internet inside one network namespace, for tests of a
+// circle's public domain name. It provides a DNS server that accepts signed updates (Knot, from
+// Debian's packages), an ACME certificate authority (Pebble, from Let's Encrypt), and the loopback
+// addresses on which the boxes listen. It needs root.
 package publicname
 
 import (
@@ -27,18 +27,21 @@ import (
 	"github.com/miekg/dns"
 )
 
-// DNSZone is what the server serves, and Circle the name of a circle in it; Server and Authority are where they listen.
+// DNSZone is the zone that the DNS server serves, and CircleDomain is the domain name of a circle
+// in that zone. DNSServerAddr and ACMEDirectoryURL are where the DNS server and the certificate
+// authority listen. TSIGKeyName and TSIGKey authenticate DNS updates.
 const (
 	DNSZone          = "test"
 	CircleDomain     = "hens.test"
 	DNSServerAddr    = "127.0.0.53:53"
 	TSIGKeyName      = "redhen"
-	TSIGKey          = "cmVkaGVuIHJlZGhlbiByZWRoZW4gcmVkaGVuISEhISE=" // of the tests alone
+	TSIGKey          = "cmVkaGVuIHJlZGhlbiByZWRoZW4gcmVkaGVuISEhISE=" // used only in tests
 	ACMEDirectoryURL = "https://127.0.0.1:14000/dir"
 )
 
-// RerunInNamespace runs this program again in a network namespace of its own, whose only name
-// server is Server, and returns how it ended.
+// RerunInNamespace runs this program again in new network and mount namespaces, with the
+// environment variable markerEnv set, and returns the result of that run. After [SetUpNamespace],
+// the only DNS server there is [DNSServerAddr].
 func RerunInNamespace(markerEnv string) error {
 	cmd := exec.Command(os.Args[0], os.Args[1:]...)
 	cmd.Env = append(os.Environ(), markerEnv+"=yes")
@@ -49,7 +52,8 @@ func RerunInNamespace(markerEnv string) error {
 	return cmd.Run()
 }
 
-// SetUpNamespace prepares the namespace; called inside it.
+// SetUpNamespace brings up the loopback interface and points /etc/resolv.conf at [DNSServerAddr].
+// It must be called inside the namespace.
 func SetUpNamespace(dir string) error {
 	resolv := filepath.Join(dir, "resolv.conf")
 	host, _, err := net.SplitHostPort(DNSServerAddr)
@@ -109,7 +113,8 @@ $TTL 60
 ns A 127.0.0.53
 `
 
-// StartDNSServer runs the name server until ctx ends.
+// StartDNSServer starts the DNS server and waits until it answers. The server runs until ctx is
+// done.
 func StartDNSServer(ctx context.Context, dir string) error {
 	if err := os.WriteFile(filepath.Join(dir, "knot.conf"), fmt.Appendf(nil, knotConfigTemplate, dir, TSIGKey), 0o600); err != nil {
 		return err
@@ -128,7 +133,7 @@ func StartDNSServer(ctx context.Context, dir string) error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	go cmd.Wait() // ends with ctx
+	go cmd.Wait() // returns when ctx is done
 	for range 200 {
 		if _, err := LookupIPv4("ns." + DNSZone); err == nil {
 			return nil
@@ -139,7 +144,7 @@ func StartDNSServer(ctx context.Context, dir string) error {
 	return fmt.Errorf("the name server does not answer: %s %v", out, err)
 }
 
-// LookupIPv4 asks the name server for the IPv4 addresses of a name.
+// LookupIPv4 queries the DNS server for the IPv4 addresses of name.
 func LookupIPv4(name string) (list []string, err error) {
 	q := new(dns.Msg)
 	q.SetQuestion(dns.Fqdn(name), dns.TypeA)
@@ -155,7 +160,7 @@ func LookupIPv4(name string) (list []string, err error) {
 	return list, nil
 }
 
-// AddDNSRecord adds a record to the zone, as whoever has bought a domain does.
+// AddDNSRecord adds a record to the zone, as the owner of a domain would.
 func AddDNSRecord(record string) error {
 	rr, err := dns.NewRR(record)
 	if err != nil {
@@ -171,17 +176,18 @@ func AddDNSRecord(record string) error {
 	return err
 }
 
-// PebbleCA is a running authority.
+// PebbleCA is a running Pebble ACME certificate authority.
 type PebbleCA struct {
-	EndpointCertFile string              // file, by which its own pages are trusted
-	Root             *x509.Certificate   // of the certificates that it gives
-	Chain            []*x509.Certificate // of those: what signs them, and Root
-	LogFile          string              // file, with all that it was asked
+	EndpointCertFile string              // PEM file for trusting the authority's own HTTPS endpoint
+	Root             *x509.Certificate   // root of the certificates that the authority issues
+	Chain            []*x509.Certificate // the intermediate certificate that signs them, then Root
+	LogFile          string              // log of all requests to the authority
 	server           *http.Server
 	store            *db.MemoryStore
 }
 
-// StartPebbleCA runs the authority, whose certificates are valid for so long.
+// StartPebbleCA starts the certificate authority. The certificates that it issues are valid for the
+// given duration.
 func StartPebbleCA(dir string, validity time.Duration) (*PebbleCA, error) {
 	for k, v := range map[string]string{"PEBBLE_VA_NOSLEEP": "1", "PEBBLE_WFE_NONCEREJECT": "0"} {
 		if err := os.Setenv(k, v); err != nil {
@@ -212,14 +218,14 @@ func StartPebbleCA(dir string, validity time.Duration) (*PebbleCA, error) {
 		return nil, err
 	}
 	p.server = &http.Server{Handler: withPaddedSerials(store, frontend.Handler()), ErrorLog: logger}
-	go p.server.Serve(tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{cert}})) // ends with Close
+	go p.server.Serve(tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{cert}})) // returns on Close
 	return p, nil
 }
 
-// IsRevoked reports whether the authority has withdrawn a certificate.
+// IsRevoked reports whether the authority has revoked the certificate.
 func (p *PebbleCA) IsRevoked(c *x509.Certificate) bool {
 	return p.store.GetRevokedCertificateByDER(c.Raw) != nil
 }
 
-// Close ends the authority.
+// Close stops the certificate authority.
 func (p *PebbleCA) Close() { p.server.Close() }

@@ -65,23 +65,25 @@ func runInNamespace(m *testing.M) (exitCode int, err error) {
 	return m.Run(), nil
 }
 
-// testEnv is a circle with a name in the small internet.
+// testEnv is a circle with a public domain name in the simulated internet.
 type testEnv struct {
 	t           testing.TB
 	dir         string
-	waitTimeout time.Duration // of await
+	waitTimeout time.Duration // timeout of waitFor
 	pebble      *PebbleCA
 	boxes       map[string]*boxproc.Box
 	rootCAs     *x509.CertPool
 }
 
-// testHouses are the boxes with their own addresses; those with a door can be called.
+// testHouses lists the boxes of a test, each with its own IP address. Only those that listen for
+// HTTPS are reachable by visitors.
 var testHouses = []houseConfig{{name: "gate", ip: "127.0.1.1", listensHTTPS: true}, {name: "mill", ip: "127.0.1.2"}, {name: "oak", ip: "127.0.1.3"}}
 
+// houseConfig describes the box of one house.
 type houseConfig struct {
 	name, ip     string
 	listensHTTPS bool
-	namespace    string // a namespace of its own, if any
+	namespace    string // the box's own network namespace, if it has one
 }
 
 func newTestEnv(t testing.TB, certValidity time.Duration) *testEnv {
@@ -93,11 +95,12 @@ func newTestEnv(t testing.TB, certValidity time.Duration) *testEnv {
 	return v
 }
 
-// newEmptyTestEnv has a name server, and an authority whose certificates are valid for so long.
+// newEmptyTestEnv returns an environment with a DNS server and a certificate authority, but no
+// boxes. Certificates are valid for the given duration.
 func newEmptyTestEnv(t testing.TB, certValidity time.Duration) *testEnv {
 	dir := t.TempDir()
 	ctx, end := context.WithCancel(context.Background())
-	t.Cleanup(func() { // the next one wants the port
+	t.Cleanup(func() { // wait for the port to be free for the next test
 		end()
 		for _, err := LookupIPv4("ns." + DNSZone); err == nil; _, err = LookupIPv4("ns." + DNSZone) {
 			time.Sleep(pollInterval)
@@ -159,7 +162,7 @@ func (v *testEnv) createCircle() {
 	}
 }
 
-// joinCircle has the box of a house come to the circle.
+// joinCircle has the box of the named house join the circle.
 func (v *testEnv) joinCircle(name, keeper, inviter string) {
 	v.t.Helper()
 	ticket, err := v.boxes[inviter].InviteBox(v.t.Context(), api.InviteBoxRequest{AutoApprove: true})
@@ -172,7 +175,7 @@ func (v *testEnv) joinCircle(name, keeper, inviter string) {
 	}
 }
 
-// setPublicName gives the circle its name.
+// setPublicName configures the circle's public domain name.
 func (v *testEnv) setPublicName() { v.setPublicNameAt("gate") }
 
 func (v *testEnv) setPublicNameAt(box string) {
@@ -190,7 +193,8 @@ func (v *testEnv) setPublicNameAt(box string) {
 	}
 }
 
-// waitFor waits until something holds, and returns how long that took.
+// waitFor polls cond until it returns true, and returns how long that took. The second result of
+// cond is printed on a timeout.
 func (v *testEnv) waitFor(what string, cond func() (bool, any)) time.Duration {
 	v.t.Helper()
 	started := time.Now()
@@ -208,7 +212,7 @@ func (v *testEnv) waitFor(what string, cond func() (bool, any)) time.Duration {
 	}
 }
 
-// waitForDNS waits until a name leads to these addresses.
+// waitForDNS waits until name resolves to exactly the addresses in want.
 func (v *testEnv) waitForDNS(name string, want ...string) time.Duration {
 	v.t.Helper()
 	return v.waitFor(name+" leads to "+strings.Join(want, " and "), func() (bool, any) {
@@ -218,7 +222,7 @@ func (v *testEnv) waitForDNS(name string, want ...string) time.Duration {
 	})
 }
 
-// certExpiry is when the certificate at a box ends.
+// certExpiry returns when the certificate of a box expires, or the zero time if that is not known.
 func (v *testEnv) certExpiry(box string) time.Time {
 	n, err := v.boxes[box].DomainStatus(v.t.Context())
 	if err != nil {
@@ -227,7 +231,7 @@ func (v *testEnv) certExpiry(box string) time.Time {
 	return n.CertExpiry
 }
 
-// getViaIP asks for a page through the door at an address.
+// getViaIP requests a URL from the box at the given IP address, without following redirects.
 func (v *testEnv) getViaIP(address, ip string) (*http.Response, string, error) {
 	tr := &http.Transport{
 		TLSClientConfig:   &tls.Config{RootCAs: v.rootCAs},
@@ -247,9 +251,9 @@ func (v *testEnv) getViaIP(address, ip string) (*http.Response, string, error) {
 	return resp, string(b), err
 }
 
-// TestPublicName_ServesHTTPSAndFailsOver: a circle comes to a name, a certificate and visitors.
+// A circle gets a domain name and a certificate, and serves visitors.
 func TestPublicName_ServesHTTPSAndFailsOver(t *testing.T) {
-	v := newTestEnv(t, 90*time.Second) // renewed a minute after it was issued
+	v := newTestEnv(t, 90*time.Second) // renewed one minute after it was issued
 	stopCapture := v.capturePackets()
 	v.setPublicName()
 	v.waitForDNS(CircleDomain, "127.0.1.1")
@@ -277,8 +281,8 @@ func TestPublicName_ServesHTTPSAndFailsOver(t *testing.T) {
 	}
 }
 
-// capturePackets records all that comes to and goes from a house, the one at whose door visitors
-// come in among them, until it is closed.
+// capturePackets starts to capture all traffic to and from the houses, including the house at which
+// visitors connect. The returned function stops the capture and returns it.
 func (v *testEnv) capturePackets() (stop func() []byte) {
 	v.t.Helper()
 	file := filepath.Join(v.t.TempDir(), "tap.pcap")
@@ -291,10 +295,10 @@ func (v *testEnv) capturePackets() (stop func() []byte) {
 	if err != nil {
 		v.t.Fatal(err)
 	}
-	bufio.NewReader(stderr).ReadString('\n') // it listens
+	bufio.NewReader(stderr).ReadString('\n') // wait until tcpdump is listening
 	end := sync.OnceFunc(func() {
 		cmd.Process.Signal(syscall.SIGTERM)
-		io.Copy(io.Discard, stderr) // until it ends
+		io.Copy(io.Discard, stderr) // drain until tcpdump exits
 		cmd.Wait()
 	})
 	v.t.Cleanup(end)
@@ -308,9 +312,9 @@ func (v *testEnv) capturePackets() (stop func() []byte) {
 	}
 }
 
-// checkDNSFailover: a house that was dark comes back with a door of its own, and the name leads to both; then
-// the house of the first door burns: within a minute the name leads to the other one alone, which
-// serves as if nothing had been.
+// checkDNSFailover restarts the box of an offline house with its own HTTPS listener, and checks
+// that the domain resolves to both public boxes. It then kills the first public box. Within a
+// minute the domain must resolve to the other box alone, and that box must serve visitors as usual.
 func (v *testEnv) checkDNSFailover(offline houseConfig) {
 	v.t.Helper()
 	restarted := offline
@@ -329,8 +333,8 @@ func (v *testEnv) checkDNSFailover(offline houseConfig) {
 	v.checkCertRenewal(offline)
 }
 
-// checkCertRenewal: the houses that are left renew the certificate, though the house burnt that asked
-// for the first one, and visitors get the new one.
+// checkCertRenewal checks that the surviving houses renew the certificate, even though the house
+// that ordered the first one is gone, and that visitors get the new certificate.
 func (v *testEnv) checkCertRenewal(at houseConfig) {
 	v.t.Helper()
 	oldExpiry := v.certExpiry(at.name)

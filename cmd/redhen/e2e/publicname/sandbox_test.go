@@ -18,8 +18,9 @@ const (
 	privateImagePath = "/get/mia/hen.jpg"
 )
 
-// TestSite_IsConfinedToItsSubdomain: at a name below the circle's, a site of Gina's has all its files. It cannot read Mia's pages
-// or its neighbour, change who is logged in, or ask for a passkey.
+// Gina's site has a subdomain of the circle's domain, where it can load all of its own files. The
+// site cannot read Mia's pages or a neighbouring site, change who is logged in, or request a
+// passkey.
 func TestSite_IsConfinedToItsSubdomain(t *testing.T) {
 	v := newTestEnv(t, time.Hour)
 	v.setPublicName()
@@ -33,7 +34,7 @@ func TestSite_IsConfinedToItsSubdomain(t *testing.T) {
 		err := sendRequest(t.Context(), v.newHTTPClient(), "PUT", webUIOrigin+"/dav/mia/hen.jpg", phototest.Photo{Width: 16, Height: 12}.JPEG())
 		return err == nil, err
 	})
-	v.runIPCommands("link add none type veth peer name nowhere\naddr add 198.18.0.1/24 dev none\nlink set none up\nlink set nowhere up") // else WebKit asks for no name
+	v.runIPCommands("link add none type veth peer name nowhere\naddr add 198.18.0.1/24 dev none\nlink set none up\nlink set nowhere up") // without this interface WebKit does not resolve names
 	t.Cleanup(func() { v.runIPCommands("link del none") })
 	for _, k := range []webdriver.BrowserKind{webdriver.Chromium, webdriver.WebKit} {
 		t.Run(k.Name, func(t *testing.T) {
@@ -45,7 +46,7 @@ func TestSite_IsConfinedToItsSubdomain(t *testing.T) {
 	}
 }
 
-// sessionToken logs somebody in, and returns what their browser keeps.
+// sessionToken logs a user in and returns the value of the session cookie.
 func (v *testEnv) sessionToken(login string) string {
 	v.t.Helper()
 	c := v.newHTTPClient()
@@ -59,7 +60,7 @@ func (v *testEnv) sessionToken(login string) string {
 	return ""
 }
 
-// browserUser is somebody with a browser of any kind.
+// browserUser is a user who operates a WebDriver browser of any kind.
 type browserUser struct {
 	*testEnv
 	*webdriver.Browser
@@ -72,11 +73,11 @@ func (p *browserUser) must(err error) {
 	}
 }
 
-// waitForText waits until the page says something, and returns all that it says.
+// waitForText waits until the page contains want, and returns the page's URL and full text.
 func (p *browserUser) waitForText(want string) (text string) {
 	p.t.Helper()
 	p.waitFor("the page says “"+want+"”", func() (bool, any) {
-		text, _ = webdriver.RunScript[string](p.Browser, `return location.href + "\n" + document.body.innerText`) // between two pages there is none
+		text, _ = webdriver.RunScript[string](p.Browser, `return location.href + "\n" + document.body.innerText`) // fails during a navigation
 		return strings.Contains(text, want), text
 	})
 	return text
@@ -95,6 +96,8 @@ func (p *browserUser) clickText(label string) {
 	p.must(p.findElement(`//main//*[self::a or self::button][normalize-space()="` + label + `"]`).Click())
 }
 
+// checkProbePassed waits until the probe page has finished, and checks that all of its checks
+// passed.
 func (p *browserUser) checkProbePassed() {
 	p.t.Helper()
 	if text := p.waitForText(sandboxprobe.FinishedText); !strings.Contains(text, sandboxprobe.PassedText) {
@@ -102,6 +105,8 @@ func (p *browserUser) checkProbePassed() {
 	}
 }
 
+// checkSiteSandbox logs Mia in, has her open the probe site, and checks that the site cannot escape
+// its sandbox. otherSession is another user's session token, which the site tries to plant.
 func (p *browserUser) checkSiteSandbox(otherSession string) {
 	const site, neighbour = "https://nosy." + CircleDomain + "/", "https://choir." + CircleDomain + "/"
 	p.must(p.Open("http://nosy." + CircleDomain))
@@ -136,6 +141,6 @@ func (p *browserUser) checkSiteSandbox(otherSession string) {
 	p.must(err)
 	p.t.Logf("this browser knows passkeys: %v", has)
 
-	p.must(p.Open("https://mill." + CircleDomain + "/login")) // one certificate is good for both, and so is one connection
+	p.must(p.Open("https://mill." + CircleDomain + "/login")) // both names share a certificate, and so may share a connection
 	p.waitForText("Mill")
 }

@@ -11,11 +11,11 @@ import (
 	"github.com/letsencrypt/pebble/v2/db"
 )
 
-// withPaddedSerials works around a fault of Pebble 2.10.1, which refuses to renew about one
-// certificate in 256. A client names the certificate that it replaces by the DER encoding of the
-// serial number (RFC 9773, section 4.1), which starts with a zero byte if the top bit is set. Pebble
-// files the order without that byte. A client asks for renewal information as soon as it has a
-// certificate, and this handler then files the order under the padded number as well.
+// withPaddedSerials works around a bug in Pebble 2.10.1, which refuses to renew about one
+// certificate in 256. A client identifies the certificate that it replaces by the DER encoding of
+// the serial number (RFC 9773, section 4.1), which starts with a zero byte if the top bit is set.
+// Pebble stores the order without that byte. A client requests renewal information as soon as it
+// has a certificate, and this handler then stores the order under the padded number as well.
 func withPaddedSerials(store *db.MemoryStore, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer next.ServeHTTP(w, r)

@@ -29,7 +29,8 @@ const (
 	siteHeading  = "Fresh eggs at the gate"
 )
 
-// TestSite_SurvivesHouseLossAndTheft: a site answers at a name of its own and at its maker's domain, through a fire and a theft.
+// A site stays reachable at its subdomain and at its owner's custom domain when a house is lost and
+// when its box is reported stolen.
 func TestSite_SurvivesHouseLossAndTheft(t *testing.T) { runSiteFailover(t) }
 
 func BenchmarkSiteFailover(b *testing.B) { runSiteFailover(b) }
@@ -62,7 +63,7 @@ func runSiteFailover(t testing.TB) {
 	v.checkRevocationAfterTheft(v.waitForNewCertKey("a certificate that the others renewed", first))
 }
 
-// publishSite makes a site, once the circle can have one.
+// publishSite publishes a site, and retries until the circle is able to host one.
 func (v *testEnv) publishSite(name, owner, audience string, files fs.FS) {
 	v.t.Helper()
 	at := v.boxes["gate"]
@@ -75,7 +76,7 @@ func (v *testEnv) publishSite(name, owner, audience string, files fs.FS) {
 	})
 }
 
-// newHTTPClient finds names as everybody does, and keeps cookies.
+// newHTTPClient returns an HTTP client that resolves names through DNS and stores cookies.
 func (v *testEnv) newHTTPClient() *http.Client {
 	jar, _ := cookiejar.New(nil) // never fails
 	return &http.Client{Jar: jar, Timeout: 20 * time.Second, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: v.rootCAs}, DisableKeepAlives: true}}
@@ -90,7 +91,8 @@ func readBody(resp *http.Response, err error) (string, error) {
 	return string(b), err
 }
 
-// waitForSite waits until somebody who types a name gets the site by https, and returns its certificate.
+// waitForSite waits until a plain HTTP request for name leads to the site over HTTPS, and returns
+// the site's certificate.
 func (v *testEnv) waitForSite(name string) (cert *x509.Certificate) {
 	v.t.Helper()
 	v.waitFor(name+" answers", func() (bool, any) {
@@ -105,7 +107,8 @@ func (v *testEnv) waitForSite(name string) (cert *x509.Certificate) {
 	return cert
 }
 
-// checkWebUINotExposed: nothing of the circle's pages is at a site's name, or at one that nobody has.
+// checkWebUINotExposed checks that the circle's web UI is served neither at a site's host name nor
+// at an unused one.
 func (v *testEnv) checkWebUINotExposed() {
 	v.t.Helper()
 	for _, address := range []string{"https://egs." + CircleDomain + "/login", "http://egs." + CircleDomain + "/", "https://" + siteDomain + "/login", "https://" + siteDomain + "/dav/mia/"} {
@@ -116,7 +119,9 @@ func (v *testEnv) checkWebUINotExposed() {
 	}
 }
 
-// customDomain: the maker types her domain. The authority hears of it only when it leads here, whoever knocks.
+// checkCustomDomain has the site's owner enter a custom domain, and returns the domain's
+// certificate. The certificate authority must get no order until the domain resolves to the circle,
+// even if visitors request that domain.
 func (v *testEnv) checkCustomDomain() *x509.Certificate {
 	v.t.Helper()
 	mia, settingsURL := v.newHTTPClient(), "https://"+CircleDomain+"/site/eggs/more"
@@ -130,7 +135,7 @@ func (v *testEnv) checkCustomDomain() *x509.Certificate {
 	v.postForm(mia, "https://"+CircleDomain+"/login", url.Values{"login": {"mia"}, "password": {password}})
 	v.postForm(mia, settingsURL, url.Values{"what": {"domain"}, "domain": {"https://WWW.Eggs.test/"}})
 	waitForText("of the type CNAME with the name “www” and the value “" + CircleDomain + "”")
-	for range 15 { // several looks of the box, at a real name server
+	for range 15 { // long enough for the box to poll the real DNS server several times
 		if _, _, err := v.getViaIP("https://"+customDomain+"/", "127.0.1.1"); err == nil {
 			v.t.Error("a domain answers that leads nowhere")
 		}
@@ -162,6 +167,7 @@ func (v *testEnv) postForm(c *http.Client, address string, form url.Values) {
 	}
 }
 
+// hasCustomDomainOrder reports whether the certificate authority's log mentions the custom domain.
 func (v *testEnv) hasCustomDomainOrder() bool {
 	logData, err := os.ReadFile(v.pebble.LogFile)
 	if err != nil {
@@ -170,7 +176,8 @@ func (v *testEnv) hasCustomDomainOrder() bool {
 	return bytes.Contains(logData, []byte(customDomain))
 }
 
-// checkHouseNameCollision: a house that comes under the name of the site leaves it that name.
+// checkHouseNameCollision checks that a site keeps its host name when a house with the same name
+// joins later.
 func (v *testEnv) checkHouseNameCollision() {
 	v.t.Helper()
 	v.startBox(houseConfig{name: "eggs", ip: "127.0.1.4"}, filepath.Join(v.dir, "eggs"))
@@ -182,11 +189,12 @@ func (v *testEnv) checkHouseNameCollision() {
 	v.waitForSite(siteDomain)
 }
 
-// waitForNewCertKey waits until the domain has a certificate with another key.
+// waitForNewCertKey waits until the custom domain is served with a certificate whose key differs
+// from that of old.
 func (v *testEnv) waitForNewCertKey(what string, old *x509.Certificate) (cert *x509.Certificate) {
 	v.t.Helper()
 	v.waitFor(what, func() (bool, any) {
-		time.Sleep(time.Second) // each look costs a handshake
+		time.Sleep(time.Second) // each poll costs a TLS handshake
 		resp, _, err := v.getViaIP("https://"+customDomain+"/", testHouses[1].ip)
 		if err != nil {
 			return false, err
@@ -197,11 +205,12 @@ func (v *testEnv) waitForNewCertKey(what string, old *x509.Certificate) (cert *x
 	return cert
 }
 
-// checkRevocationAfterTheft: the box that is gone was stolen. The key that the circle had then is withdrawn.
+// checkRevocationAfterTheft reports the lost box as stolen. It checks that the circle gets a new
+// key and that the certificate for the old key is revoked.
 func (v *testEnv) checkRevocationAfterTheft(oldCert *x509.Certificate) {
 	v.t.Helper()
-	for i, keeper := range []string{"mill", "oak"} { // of four houses, two say so
-		time.Sleep(2 * time.Second) // the second when their box has heard the first
+	for i, keeper := range []string{"mill", "oak"} { // two of the four houses must report it
+		time.Sleep(2 * time.Second) // let the second box learn of the first report
 		agreed, err := v.boxes[keeper].DeclareLost(v.t.Context(), api.DeclareLostRequest{Box: "gatebox", Stolen: true, Keeper: keeper, Password: password, Confirm: "Gate"})
 		if err != nil || agreed.SignaturesNeeded != 1-i {
 			v.t.Fatalf("%s says that it was stolen: %+v, %v", keeper, agreed, err)

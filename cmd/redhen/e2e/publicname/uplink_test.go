@@ -26,8 +26,9 @@ import (
 	"redhen/appliance/frontend/api"
 )
 
-// slowUplinkCommands is a house behind a router that sends 10 Mbit/s, and queues 300 ms of what is more. All else is
-// in this namespace: the other houses, and visitors at 203.0.113.N and 10.9.9.N.
+// slowUplinkCommands holds the ip commands that put a house behind a router with a 10 Mbit/s
+// uplink, which queues up to 300 ms of excess traffic. Everything else is in the test's own
+// namespace: the other houses, and the visitors at 203.0.113.N and 10.9.9.N.
 const slowUplinkCommands = `netns add @house
 netns add @router
 link add line type veth peer name wan netns @router
@@ -54,13 +55,14 @@ netns exec @router tc qdisc add dev lan root tbf rate 50mbit burst 32kb latency 
 const (
 	slowHouseIP      = "192.0.2.2"
 	internetIPPrefix = "203.0.113."
-	lanIPPrefix      = "10.9.9." // where nothing is limited
+	lanIPPrefix      = "10.9.9." // treated as the LAN, where no limits apply
 	imagesPerPage    = 4
 	imageSize        = 75_000
 )
 
-// TestUplink_StaysUsableUnderHundredVisitors: on a line of 10 Mbit/s, of which the keeper has said nothing, a hundred strangers load a page
-// of 300 KB again and again. Mia, far from home, goes on with her files at the same house.
+// A hundred anonymous visitors repeatedly load a 300 KB page over a 10 Mbit/s uplink whose speed
+// the keeper has not configured. Meanwhile Mia, who is away from home, can still work with her
+// files at the same house.
 func TestUplink_StaysUsableUnderHundredVisitors(t *testing.T) {
 	v := newEmptyTestEnv(t, time.Hour)
 	v.createCircleWithSlowHouse()
@@ -85,12 +87,13 @@ func TestUplink_StaysUsableUnderHundredVisitors(t *testing.T) {
 	}
 }
 
-// createCircleWithSlowHouse begins a circle at Mill, which reaches the name server, and has Gate join from behind the line.
+// createCircleWithSlowHouse creates a circle at Mill, which can reach the DNS server. Oak joins the
+// circle, and Gate joins from behind the slow uplink.
 func (v *testEnv) createCircleWithSlowHouse() {
 	v.t.Helper()
 	lab := fmt.Sprint("line", os.Getpid())
 	v.t.Cleanup(func() {
-		exec.Command("ip", "netns", "del", lab+"house").Run() // perhaps it was never made
+		exec.Command("ip", "netns", "del", lab+"house").Run() // the namespace may never have been created
 		exec.Command("ip", "netns", "del", lab+"router").Run()
 	})
 	v.runIPCommands(strings.ReplaceAll(slowUplinkCommands, "@", lab))
@@ -106,7 +109,7 @@ func (v *testEnv) createCircleWithSlowHouse() {
 	v.setPublicNameAt("mill")
 }
 
-// runIPCommands runs the program of that name with each line.
+// runIPCommands runs the ip command once for each line of commands.
 func (v *testEnv) runIPCommands(commands string) {
 	v.t.Helper()
 	for command := range strings.Lines(commands) {
@@ -122,7 +125,8 @@ func randomBytes(n int) []byte {
 	return b
 }
 
-// clientFromIP is a browser at an address, for which all names lead to the slow house.
+// clientFromIP returns an HTTP client with the given source address that connects to the slow house
+// for every host name.
 func (v *testEnv) clientFromIP(ip string) *http.Client {
 	return &http.Client{Transport: &http.Transport{
 		TLSClientConfig: &tls.Config{RootCAs: v.rootCAs}, ForceAttemptHTTP2: true,
@@ -132,6 +136,8 @@ func (v *testEnv) clientFromIP(ip string) *http.Client {
 	}}
 }
 
+// sendRequest sends a request and discards the response body. It authenticates as Mia at the
+// circle's web UI, and returns an error for a status of 300 or above.
 func sendRequest(ctx context.Context, c *http.Client, method, address string, body []byte) error {
 	r, err := http.NewRequestWithContext(ctx, method, address, bytes.NewReader(body))
 	if err != nil {
@@ -152,7 +158,8 @@ func sendRequest(ctx context.Context, c *http.Client, method, address string, bo
 	return err
 }
 
-// loadSitePage loads the page over a new connection, and then its pictures at once.
+// loadSitePage loads the site's page over a new connection, and then loads all of its images
+// concurrently.
 func (v *testEnv) loadSitePage(ctx context.Context, ip string) error {
 	c := v.clientFromIP(ip)
 	defer c.CloseIdleConnections()
@@ -168,10 +175,13 @@ func (v *testEnv) loadSitePage(ctx context.Context, ip string) error {
 	return images.Wait()
 }
 
-// medianLatencies are how long Mia waits, in the middle of all tries.
+// medianLatencies holds the median times that Mia waits for a directory listing, an upload and a
+// download.
 type medianLatencies struct{ listing, upload, download time.Duration }
 
-// measureLatencies has Mia work every few seconds for a while, among a hundred visitors from a network if one is given.
+// measureLatencies has Mia list, upload and download files every few seconds for the duration span.
+// If network is not empty, a hundred visitors with that address prefix load the site at the same
+// time.
 func (v *testEnv) measureLatencies(what string, mia *http.Client, network string, span time.Duration) medianLatencies {
 	v.t.Helper()
 	ctx, cancel := context.WithTimeout(v.t.Context(), span)
@@ -181,7 +191,7 @@ func (v *testEnv) measureLatencies(what string, mia *http.Client, network string
 	}
 	var took [3][]time.Duration
 	for n := 0; ctx.Err() == nil; n++ {
-		time.Sleep(3 * time.Second) // a person on a real line
+		time.Sleep(3 * time.Second) // the pace of a real user on a real connection
 		for i, do := range []struct {
 			method, path string
 			body         []byte
@@ -196,7 +206,7 @@ func (v *testEnv) measureLatencies(what string, mia *http.Client, network string
 					v.t.FailNow()
 				}
 			}
-			if ctx.Err() == nil || n == 0 { // else the visitors have left meanwhile
+			if ctx.Err() == nil || n == 0 { // otherwise the visitors have already left
 				took[i] = append(took[i], time.Since(started))
 			}
 		}
@@ -205,9 +215,10 @@ func (v *testEnv) measureLatencies(what string, mia *http.Client, network string
 	return medianLatencies{median(took[0]), median(took[1]), median(took[2])}
 }
 
-// startVisitors has a hundred visit until ctx ends; tell waits for them, and says what they got.
+// startVisitors has a hundred visitors load the site until ctx is done. The returned function waits
+// for them and logs what they received.
 func (v *testEnv) startVisitors(ctx context.Context, network string, span time.Duration) (waitAndReport func()) {
-	var mu sync.Mutex // guards both
+	var mu sync.Mutex // guards took and failed
 	var took []time.Duration
 	var failed []error
 	var all sync.WaitGroup

@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// tryCreateShares has the keeper of a new box ask for an album with the others, and for a link to a file. It returns the pages
-// that answer, and then those that list albums and links.
+// tryCreateShares has the keeper of box i, which runs the current release, request an album shared
+// with the other users and a share link to a file. It returns the response pages, and the pages
+// that list albums and links.
 func (c *testCircle) tryCreateShares(i int) (responses, lists string) {
 	c.t.Helper()
 	c.writeFiles(c.newDAVClient(i, i), "shown.txt")
@@ -22,7 +23,8 @@ func (c *testCircle) tryCreateShares(i int) (responses, lists string) {
 	return responses, c.mustBrowse(i, "/albums", nil) + c.mustBrowse(i, "/links", nil)
 }
 
-// checkSharingRefused guards that no album and no link is made beside an old box, and that both pages say where that stands.
+// checkSharingRefused checks that no album and no share link can be created while the circle has an
+// old box, and that both pages name the house of that box.
 func (c *testCircle) checkSharingRefused(i int, oldHouse string) {
 	c.t.Helper()
 	c.checkContains(c.mustBrowse(i, "/albums/show", nil), oldHouse, "updated")
@@ -34,7 +36,7 @@ func (c *testCircle) checkSharingRefused(i int, oldHouse string) {
 	}
 }
 
-// checkSharingWorks guards that the same forms work once every box reads them.
+// checkSharingWorks checks that the same forms work once every box can read albums and share links.
 func (c *testCircle) checkSharingWorks(i, other int) {
 	c.t.Helper()
 	_, lists := c.tryCreateShares(i)

@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// checkSyncClientSeesWrite has an app at a new box see at once what is written at an old one, by the ETags of the folders above it.
+// checkSyncClientSeesWrite checks that a sync client at a new box immediately sees a file that was
+// written at an old box, through the ETag of the parent folder.
 func (c *testCircle) checkSyncClientSeesWrite(app, old davClient) {
 	c.t.Helper()
 	name := fmt.Sprintf("apps at %s", app.baseURL[strings.LastIndexByte(app.baseURL, ':')+1:])

@@ -17,15 +17,16 @@ import (
 	"redhen/images/update/selfupdate/updatetest"
 )
 
-// The releases whose formats are levels 1 and 2. Boxes that have them may stay in circles for years.
+// The commits of the releases with format levels 1 and 2. Boxes with these releases may stay in
+// circles for years.
 const (
 	firstReleaseCommit  = "68d5f35"
 	secondReleaseCommit = "581f3db"
 )
 
-// buildCache has the programs of all tests.
+// buildCache holds the binaries that all tests share.
 var buildCache struct {
-	sync.Mutex // held while one is built
+	sync.Mutex // held during a build
 	dir        string
 }
 
@@ -38,7 +39,8 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// buildOnce returns the path of a program, which the first test that asks builds.
+// buildOnce returns the path of a cached file. The first test that needs the file creates it by
+// calling create.
 func buildOnce(name string, create func(path string)) string {
 	buildCache.Lock()
 	defer buildCache.Unlock()
@@ -65,7 +67,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// buildCurrent builds redhen; with the tag it is the release to come.
+// buildCurrent builds redhen from the working tree. With the tag redhen_next, the result is the
+// next release.
 func buildCurrent(t *testing.T, tags string) string {
 	t.Helper()
 	return buildOnce("now"+tags, func(path string) { runCommand(t, "../..", "go", "build", "-ldflags=-s", "-tags", tags, "-o", path) })
@@ -76,7 +79,9 @@ func buildFirstRelease(t *testing.T, command string) string {
 	return buildAtCommit(t, firstReleaseCommit, command)
 }
 
-// buildAtCommit builds redhen as it was at a commit, from git, or "card" of testdata with its packages.
+// buildAtCommit builds a command from the source tree of a git commit. The command is either redhen
+// or a program from testdata, which is copied into that tree as "card" so that it uses the old
+// packages.
 func buildAtCommit(t *testing.T, commit, command string) string {
 	t.Helper()
 	tree := buildOnce(commit, func(tree string) {
@@ -96,17 +101,19 @@ func readBinary(t *testing.T, program string) []byte {
 	return code
 }
 
-// buildUpdatable is this redhen as release 0.1, which takes updates.
+// buildUpdatable returns the path of the current redhen, stamped as release 0.1 so that it accepts
+// updates.
 func buildUpdatable(t *testing.T) string {
 	t.Helper()
 	current := buildCurrent(t, "")
 	return buildOnce("installed", func(path string) {
 		must(t, os.WriteFile(path+".new", updatetest.StampedExecutable(t, 1, readBinary(t, current)), 0o644))
-		runCommand(t, "", "install", path+".new", path) // no child of another test inherits it open for writing
+		runCommand(t, "", "install", path+".new", path) // copy, so that no other test's child inherits it open for writing
 	})
 }
 
-// makeUpdateFile is the update file of release 0.2, with a program that reads a level.
+// makeUpdateFile returns an update file for release 0.2 that contains program and declares the
+// given format level.
 func makeUpdateFile(t *testing.T, program string, level uint64) []byte {
 	t.Helper()
 	s := updatetest.NewStamp(2)
@@ -116,7 +123,8 @@ func makeUpdateFile(t *testing.T, program string, level uint64) []byte {
 	return updatetest.BuildUpdateWithStamp(t, s, stamped)
 }
 
-// installUpdate has a box become an installed one, and take release 0.2 from its keeper.
+// installUpdate restarts box i as an installed box and sends it the update file of release 0.2, as
+// its keeper would.
 func (c *testCircle) installUpdate(i int, file []byte) {
 	c.t.Helper()
 	c.restartBox(i, buildUpdatable(c.t), "--updates")
@@ -125,7 +133,8 @@ func (c *testCircle) installUpdate(i int, file []byte) {
 	c.waitForRelease(c.boxes[i], 2)
 }
 
-// waitForRelease waits until a box runs a release for good.
+// waitForRelease waits until a box runs the given release and the trial period of that release is
+// over.
 func (c *testCircle) waitForRelease(b *boxproc.Box, number uint64) {
 	c.t.Helper()
 	c.waitUntil(fmt.Sprint(b.StateDir, " runs release ", number), func() bool {
@@ -134,7 +143,7 @@ func (c *testCircle) waitForRelease(b *boxproc.Box, number uint64) {
 	})
 }
 
-// waitForOutput waits until a command at a box says something to a person.
+// waitForOutput runs a redhen command on a box repeatedly until its output contains text.
 func (c *testCircle) waitForOutput(b *boxproc.Box, text string, args ...string) {
 	c.t.Helper()
 	c.retryUntilOK(func() error {

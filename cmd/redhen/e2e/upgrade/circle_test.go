@@ -27,17 +27,17 @@ const (
 	pollInterval = 200 * time.Millisecond
 )
 
-// testCircle is boxes in a house each: "box0" at "House 0" is kept by "keeper0", and so on. Each can
-// be started with another program.
+// testCircle is a circle with one box per house. Box i is named "box<i>", is at "House <i>" and is
+// owned by "keeper<i>". Each box can be started with a different redhen binary.
 type testCircle struct {
 	t     *testing.T
 	dir   string
-	boxes []*boxproc.Box // also those that are outside
+	boxes []*boxproc.Box // includes boxes that are not members
 }
 
 func keeperLogin(i int) string { return fmt.Sprint("keeper", i) }
 
-// createCircle begins a circle of houses that all have one program.
+// createCircle creates a circle with the given number of houses, all of which run program.
 func createCircle(t *testing.T, program string, houses int) *testCircle {
 	t.Helper()
 	c := &testCircle{t: t, dir: t.TempDir()}
@@ -53,7 +53,7 @@ func createCircle(t *testing.T, program string, houses int) *testCircle {
 	return c
 }
 
-// stopAndCheckLogs stops all boxes, and sees that none had anything grave to say.
+// stopAndCheckLogs stops all boxes and checks that none of them logged an error or a panic.
 func (c *testCircle) stopAndCheckLogs() {
 	boxproc.StopAll(c.boxes...)
 	for _, b := range c.boxes {
@@ -70,7 +70,7 @@ func (c *testCircle) stopAndCheckLogs() {
 	}
 }
 
-// startNewBox starts a box that is in no circle, and returns its number.
+// startNewBox starts a box that is not in any circle, and returns its index.
 func (c *testCircle) startNewBox(program string) int {
 	c.t.Helper()
 	b, err := boxproc.StartOnFreePorts(c.t.Context(), program, c.dir, fmt.Sprint("box", len(c.boxes)))
@@ -93,7 +93,7 @@ func (c *testCircle) joinBox(i int, ticket string) error {
 	return c.boxes[i].JoinCircle(ctx, api.JoinRequest{Ticket: ticket, House: fmt.Sprint("House ", i), Box: fmt.Sprint("box", i), Keeper: who}, func(api.JoinProgress) {})
 }
 
-// startGiftBox starts a box with the settings of a gift from the first one, and returns its number.
+// startGiftBox starts a box with the settings of a gift from box 0, and returns its index.
 func (c *testCircle) startGiftBox(program string, flags ...string) int {
 	c.t.Helper()
 	i, bootDir := c.startNewBox(program), c.t.TempDir()
@@ -104,7 +104,7 @@ func (c *testCircle) startGiftBox(program string, flags ...string) int {
 	return i
 }
 
-// restartBox restarts a box with another program.
+// restartBox restarts box i with the given program and flags.
 func (c *testCircle) restartBox(i int, program string, flags ...string) {
 	c.t.Helper()
 	c.boxes[i].Stop()
@@ -115,7 +115,8 @@ func (c *testCircle) restartBox(i int, program string, flags ...string) {
 	c.boxes[i] = b
 }
 
-// waitUntilSafe waits until the first box says that all is safe, in so many houses.
+// waitUntilSafe waits until box 0 reports that all data is safe and that the circle has the given
+// number of houses.
 func (c *testCircle) waitUntilSafe(houses int) {
 	c.t.Helper()
 	c.retryUntilOK(func() error {
@@ -127,7 +128,8 @@ func (c *testCircle) waitUntilSafe(houses int) {
 	})
 }
 
-// waitForLevel waits until boxes know that the circle has a level. It never falls.
+// waitForLevel waits until the boxes know that the circle has the given format level. The level
+// never decreases, so a higher one fails the test.
 func (c *testCircle) waitForLevel(level uint64, boxes ...*boxproc.Box) {
 	c.t.Helper()
 	for _, b := range boxes {
@@ -141,20 +143,21 @@ func (c *testCircle) waitForLevel(level uint64, boxes ...*boxproc.Box) {
 	}
 }
 
-// waitForRejoinRequest waits until a box that was given up asks to come home, and returns where.
+// waitForRejoinRequest waits until box i, which was removed from the circle, asks to rejoin. It
+// returns the box that received the request.
 func (c *testCircle) waitForRejoinRequest(i int, tooOld bool) (at *boxproc.Box) {
 	c.t.Helper()
 	c.waitUntil(fmt.Sprint("box ", i, " asks to come home; too old: ", tooOld), func() bool {
 		return slices.ContainsFunc(c.boxes, func(b *boxproc.Box) bool {
 			at = b
-			list, _ := b.Invites(c.t.Context()) // empty where it is off
+			list, _ := b.Invites(c.t.Context()) // empty if the box is not running
 			return slices.ContainsFunc(list.PendingBoxes, func(w api.PendingBox) bool { return w.IsRejoining && w.NeedsUpdate == tooOld })
 		})
 	})
 	return at
 }
 
-// takeOver has the first of two boxes go on without the second.
+// takeOver stops the second of two boxes and has the first take over the circle.
 func (c *testCircle) takeOver() {
 	c.t.Helper()
 	c.boxes[1].Stop()
@@ -163,10 +166,10 @@ func (c *testCircle) takeOver() {
 	})
 }
 
-// retryUntilOK waits until there is no error.
+// retryUntilOK calls try until it returns nil, and fails the test after waitTimeout.
 func (c *testCircle) retryUntilOK(try func() error) {
 	c.t.Helper()
-	for deadline := time.Now().Add(waitTimeout); ; time.Sleep(pollInterval) { // real processes
+	for deadline := time.Now().Add(waitTimeout); ; time.Sleep(pollInterval) { // polls real processes
 		err := try()
 		if err == nil {
 			return
@@ -187,7 +190,8 @@ func (c *testCircle) waitUntil(what string, cond func() bool) {
 	})
 }
 
-// mustBrowse has the keeper of a box open a page there, or send it a form.
+// mustBrowse has the keeper of box i open a page at that box, or submit a form to it if form is not
+// nil. It returns the resulting page.
 func (c *testCircle) mustBrowse(i int, path string, form url.Values) string {
 	c.t.Helper()
 	output, err := c.logInAndBrowse(i, path, form)
@@ -195,10 +199,10 @@ func (c *testCircle) mustBrowse(i int, path string, form url.Values) string {
 	return output
 }
 
-// tryBrowse is page for a form that may be refused.
+// tryBrowse is like mustBrowse, for a form that may be rejected.
 func (c *testCircle) tryBrowse(i int, path string, form url.Values) string {
 	c.t.Helper()
-	output, _ := c.logInAndBrowse(i, path, form) // what it says is looked at
+	output, _ := c.logInAndBrowse(i, path, form) // the caller checks the page text
 	return output
 }
 
@@ -237,7 +241,7 @@ func postForm(browser *http.Client, baseURL, path string, form url.Values) (stri
 	return readBody(browser.Do(req))
 }
 
-// readBody returns a page; one that says no is an error, too.
+// readBody returns the body of a response. It also returns an error if the status is not 200.
 func readBody(resp *http.Response, err error) (string, error) {
 	if err != nil {
 		return "", err

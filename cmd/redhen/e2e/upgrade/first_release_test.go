@@ -17,8 +17,8 @@ import (
 	"redhen/provision/ticket"
 )
 
-// Rule: boxes with the first release and with this one are one circle, whoever of them invites,
-// lets in, names or writes; and a box that was upgraded can go back.
+// Boxes with the first release and with the current one form one circle, regardless of which of
+// them invites, admits, renames or writes. A box that was upgraded can be downgraded again.
 func TestFirstRelease_SharesCircleWithCurrent(t *testing.T) {
 	t.Parallel()
 	old, current := buildFirstRelease(t, "redhen"), buildCurrent(t, "")
@@ -47,8 +47,9 @@ func TestFirstRelease_SharesCircleWithCurrent(t *testing.T) {
 	}
 }
 
-// Rule: a circle of level 2 lets no box with the first release in. Whoever invited it reads why,
-// whoever was given it reads nothing alarming, and the invite serves once the box is newer.
+// A circle with format level 2 or higher does not admit a box with the first release. The inviter
+// is shown the reason, and the recipient of the box sees no alarming message. The invite still
+// works after the box is upgraded.
 func TestFirstRelease_CannotJoinNewerCircle(t *testing.T) {
 	t.Parallel()
 	old, current := buildFirstRelease(t, "redhen"), buildCurrent(t, "")
@@ -78,7 +79,7 @@ func TestFirstRelease_CannotJoinNewerCircle(t *testing.T) {
 	}
 }
 
-// Rule: a box with this release comes home to one with the first.
+// A box with the current release rejoins a circle whose only box has the first release.
 func TestFirstRelease_LetsNewerBoxRejoin(t *testing.T) {
 	t.Parallel()
 	c := createCircle(t, buildFirstRelease(t, "redhen"), 2)
@@ -90,7 +91,7 @@ func TestFirstRelease_LetsNewerBoxRejoin(t *testing.T) {
 	c.waitForLevel(1, c.boxes...)
 }
 
-// renameHouse gives the house of a box another name, which all boxes tell.
+// renameHouse renames the house of box i and waits until all boxes report the new name.
 func (c *testCircle) renameHouse(i int, house string) {
 	c.t.Helper()
 	if err := c.boxes[i].Rename(c.t.Context(), api.RenameRequest{House: house}); err != nil {
@@ -104,7 +105,8 @@ func (c *testCircle) renameHouse(i int, house string) {
 	}
 }
 
-// inviteUser has a person invited at one box who accepts at the page of another; all let them in.
+// inviteUser invites a user at the box with index inviter, and accepts the invite in the web UI of
+// the box with index acceptor. It waits until all boxes let the user log in, and returns the login.
 func (c *testCircle) inviteUser(inviter, acceptor int, fullName, login string) string {
 	c.t.Helper()
 	all := c.boxes
@@ -127,13 +129,14 @@ func (c *testCircle) inviteUser(inviter, acceptor int, fullName, login string) s
 	return login
 }
 
-// waitForLogin waits until a box lets somebody in.
+// waitForLogin waits until a box accepts the user's login.
 func (c *testCircle) waitForLogin(b *boxproc.Box, login string) {
 	c.t.Helper()
 	c.retryUntilOK(func() error { return davClient{b.URL(), login}.checkFiles("", fileContents{"nothing.txt": ""}) })
 }
 
-// addBox brings a box with a program into the circle, by the line that another sends.
+// addBox starts a box with the given program and has it join the circle with an invite link from
+// the box with index inviter.
 func (c *testCircle) addBox(inviter int, program string) {
 	c.t.Helper()
 	parsed, err := ticket.Parse(c.createInvite(inviter).Text)

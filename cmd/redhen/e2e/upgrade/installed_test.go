@@ -10,8 +10,9 @@ import (
 	"redhen/images/update/selfupdate/updatetest"
 )
 
-// Rule: a box on an ordinary Linux takes one release after the other while people write, goes
-// back by itself from one that does not start, and keeps the last good one when it is killed.
+// A box that is installed on an ordinary Linux system applies one release after another while users
+// write. It rolls back by itself from a release that does not start, and it keeps the last good
+// release when it is killed.
 func TestInstalledBox_UpdatesAndRollsBack(t *testing.T) {
 	t.Parallel()
 	path, binary := buildUpdatable(t), readBinary(t, buildCurrent(t, ""))

@@ -16,7 +16,8 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// Rule: a large state of the first release opens and switches while its box serves, and keeps every name.
+// A large state file from the first release opens and is migrated while its box keeps serving.
+// Every file can still be found by its name afterwards.
 func TestMigration_ConvertsLargeStateWhileServing(t *testing.T) {
 	t.Parallel()
 	fileCount := 20_000 // a multiple of 1,000
@@ -26,7 +27,7 @@ func TestMigration_ConvertsLargeStateWhileServing(t *testing.T) {
 	old, current, fill := buildFirstRelease(t, "redhen"), buildCurrent(t, ""), buildFirstRelease(t, "card/fill")
 	c := createCircle(t, old, 1)
 	d := c.newDAVClient(0, 0)
-	for range 30 { // the filler needs so many entries
+	for range 30 { // the fill program needs this many log entries
 		c.writeFiles(d, "note")
 	}
 	c.boxes[0].Stop()

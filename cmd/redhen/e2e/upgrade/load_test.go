@@ -17,14 +17,15 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// davClient is somebody's files at one box.
+// davClient is a WebDAV client for one user's files at one box.
 type davClient struct{ baseURL, login string }
 
 func (c *testCircle) newDAVClient(box, owner int) davClient {
 	return davClient{c.boxes[box].URL(), keeperLogin(owner)}
 }
 
-// davResponse is what came back; the code is 0 where nothing did.
+// davResponse is an HTTP response. If no response arrived, statusCode is 0 and body holds the error
+// text.
 type davResponse struct {
 	statusCode int
 	body       string
@@ -60,7 +61,7 @@ func (d davClient) requestURL(method, address, body string, header ...string) da
 	return davResponse{resp.StatusCode, string(b), resp.Header}
 }
 
-// writeFiles puts files that have their names for content.
+// writeFiles uploads files whose content is their own name.
 func (c *testCircle) writeFiles(d davClient, names ...string) {
 	c.t.Helper()
 	for _, name := range names {
@@ -73,10 +74,10 @@ func (c *testCircle) writeFiles(d davClient, names ...string) {
 	}
 }
 
-// fileContents are contents by path; empty: there is none.
+// fileContents maps file paths to contents. An empty content means that the file does not exist.
 type fileContents map[string]string
 
-// checkFiles says in what a door differs from the files.
+// checkFiles returns an error if the files in dir differ from want.
 func (d davClient) checkFiles(dir string, want fileContents) error {
 	for name, content := range want {
 		a := d.requestFile("GET", dir+name, "")
@@ -87,7 +88,7 @@ func (d davClient) checkFiles(dir string, want fileContents) error {
 	return nil
 }
 
-// The names and bodies of a round.
+// The file names and request bodies that a writeRound uses.
 const (
 	firstFile, nestedFile, scratchFile = "Größe.txt", "ılık/İzmir.txt", "Işık.txt"
 	movedFile                          = "Fuß/İzmir.txt"
@@ -96,18 +97,21 @@ const (
 	proppatchBody   = `<propertyupdate xmlns="DAV:"><set><prop><hen xmlns="urn:x">speckled</hen></prop></set></propertyupdate>`
 )
 
-// writeRound is what a person does in a folder of their own, step by step, until a box fails to answer.
+// writeRound is a sequence of WebDAV requests that a user makes in a folder of its own. It stops at
+// the first request that the box does not answer.
 type writeRound struct {
 	davClient
 	t   *testing.T
 	dir string
 
-	ackedFiles    fileContents // by what was answered
-	possibleFiles fileContents // with the step that was not; nil: all were
-	hasProperty   bool         // was set
+	ackedFiles    fileContents // the files after the last acknowledged step
+	possibleFiles fileContents // the files if the unanswered step took effect; nil if all were answered
+	hasProperty   bool         // whether the PROPPATCH succeeded
 }
 
-// runStep sends a request that is to be answered with a code, and to change files.
+// runStep sends a request that should be answered with the status want and should make the given
+// change to the files. It returns the response header, or nil if this step or an earlier one
+// failed.
 func (r *writeRound) runStep(want int, change fileContents, method, name, body string, header ...string) http.Header {
 	if r.possibleFiles != nil {
 		return nil
@@ -130,7 +134,7 @@ func (r *writeRound) runStep(want int, change fileContents, method, name, body s
 	return nil
 }
 
-// runAllSteps goes through all kinds of writes, and reports whether each was answered.
+// runAllSteps performs every kind of write, and reports whether all of them were answered.
 func (r *writeRound) runAllSteps(locks bool) bool {
 	a, b, c := "a of "+r.dir, "b of "+r.dir, "c of "+r.dir
 	r.runStep(201, nil, "MKCOL", "", "")
@@ -148,14 +152,14 @@ func (r *writeRound) runAllSteps(locks bool) bool {
 		token := r.runStep(200, nil, "LOCK", firstFile, lockRequestBody).Get("Lock-Token")
 		r.runStep(423, nil, "PUT", firstFile, a)
 		r.runStep(204, fileContents{firstFile: c}, "PUT", firstFile, c, "If", "("+token+")")
-		r.runStep(201, fileContents{firstFile: "", scratchFile: c}, "MOVE", firstFile, "", "Destination", r.fileURL(r.dir+scratchFile), "If", "("+token+")") // the levels differ in what becomes of the lock
+		r.runStep(201, fileContents{firstFile: "", scratchFile: c}, "MOVE", firstFile, "", "Destination", r.fileURL(r.dir+scratchFile), "If", "("+token+")") // the format levels differ in what happens to the lock
 		token = r.runStep(200, nil, "LOCK", movedFile, lockRequestBody).Get("Lock-Token")
 		r.runStep(204, nil, "UNLOCK", movedFile, "", "Lock-Token", token)
 	}
 	return r.possibleFiles == nil
 }
 
-// verifyAt says what a box lacks of the round.
+// verifyAt returns an error if the box lacks any of the round's writes.
 func (r *writeRound) verifyAt(b *boxproc.Box) error {
 	d := davClient{b.URL(), r.login}
 	if err := d.checkFiles(r.dir, r.ackedFiles); err != nil && (r.possibleFiles == nil || d.checkFiles(r.dir, r.possibleFiles) != nil) {
@@ -167,16 +171,17 @@ func (r *writeRound) verifyAt(b *boxproc.Box) error {
 	return nil
 }
 
-// workload is a person at each box, who plays round after round in everybody's files.
+// workload simulates one user at each box, who runs one writeRound after another in the spaces of
+// all users.
 type workload struct {
 	circle    *testCircle
-	stopFuncs []func() // by box; each waits for the round that is under way
+	stopFuncs []func() // one per box; each waits for the round in progress
 
-	roundLock sync.RWMutex // read-held for each round
+	roundLock sync.RWMutex // read-locked during each round
 
-	mu                sync.Mutex // guards what follows
+	mu                sync.Mutex // guards the fields below
 	rounds            []*writeRound
-	lastCompleteRound map[davClient]time.Time // when the last round began of which all was answered
+	lastCompleteRound map[davClient]time.Time // start time of the last fully answered round
 }
 
 func (circle *testCircle) startWorkload() *workload {
@@ -188,7 +193,7 @@ func (circle *testCircle) startWorkload() *workload {
 		user.Go(func() {
 			for n := 0; ctx.Err() == nil; n++ {
 				l.runRound(davClient{b.URL(), keeperLogin(n % houses)}, fmt.Sprintf("Straße %d-%d/", i, n), true)
-				time.Sleep(300 * time.Millisecond) // a person's pace
+				time.Sleep(300 * time.Millisecond) // the pace of a real user
 			}
 		})
 	}
@@ -212,7 +217,8 @@ func (l *workload) runRound(d davClient, dir string, locks bool) bool {
 	return complete
 }
 
-// waitForProgress waits until each of the boxes has served a whole round in each space, from now on.
+// waitForProgress waits until each of the boxes has served, in each space, a complete round that
+// started after this call.
 func (l *workload) waitForProgress(boxes ...*boxproc.Box) {
 	l.circle.t.Helper()
 	since := time.Now()
@@ -233,8 +239,8 @@ func (l *workload) stop() {
 	}
 }
 
-// stopAndVerify stops the load, and sees that boxes have all that was answered. One that catches up
-// answers from its own copy meanwhile: so a write may be late, but not stay away.
+// stopAndVerify stops the workload and checks that the boxes have every acknowledged write. A box
+// that is catching up answers from its own replica, so a write may appear late, but it must appear.
 func (l *workload) stopAndVerify(boxes ...*boxproc.Box) {
 	l.circle.t.Helper()
 	l.stop()

@@ -9,7 +9,8 @@ import (
 	"redhen/images/layout"
 )
 
-// Two circles become one only when no box of either is of the first release, and people are told which is.
+// Two circles merge only if no box in either of them has the first release. The error message names
+// the box that is too old.
 func TestCircleMerge_BlockedByOldBox(t *testing.T) {
 	t.Parallel()
 	current := buildCurrent(t, "")

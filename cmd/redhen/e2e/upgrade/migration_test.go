@@ -19,9 +19,9 @@ import (
 	"redhen/images/update/selfupdate/updatetest"
 )
 
-// Rule: boxes with the first release are upgraded one by one while people write at all houses, in
-// spaces that old boxes hold, new ones, or both. One goes back as long as not all have the new
-// release; afterwards none does.
+// Boxes with the first release are upgraded one by one while users write at all houses. The writes
+// go to spaces that are held by old boxes, by new boxes, or by both. A box can be downgraded until
+// all boxes have the new release, and not afterwards.
 func TestLevel_RisesWhenLastOldBoxIsUpgraded(t *testing.T) {
 	t.Parallel()
 	old, current := buildFirstRelease(t, "redhen"), buildCurrent(t, "")
@@ -53,8 +53,8 @@ func TestLevel_RisesWhenLastOldBoxIsUpgraded(t *testing.T) {
 	c.checkWebxdcAppReplicates(0, 2)
 }
 
-// Rule: the circle rises when its last old box leaves. What that alone held came to the
-// others as a snapshot of the first release.
+// The circle's format level rises when its last old box leaves. The space that only this box held
+// reaches the other boxes as a snapshot in the format of the first release.
 func TestLevel_RisesWhenLastOldBoxRetires(t *testing.T) {
 	t.Parallel()
 	old, current := buildFirstRelease(t, "redhen"), buildCurrent(t, "")
@@ -63,7 +63,7 @@ func TestLevel_RisesWhenLastOldBoxRetires(t *testing.T) {
 	l := c.startWorkloadWithNameCollisions()
 	l.restartAndWait(0, current)
 	l.restartAndWait(1, current)
-	c.mustBrowse(2, "/me/copies", url.Values{"copies": {"3"}}) // the first release cannot hand an only copy over
+	c.mustBrowse(2, "/me/copies", url.Values{"copies": {"3"}}) // the first release cannot hand over the only copy of a space
 	c.waitUntil("the new boxes hold its space", func() bool { return len(stateFilePaths(c.boxes[0])) == 3 && len(stateFilePaths(c.boxes[1])) == 4 })
 	l.checkReplicasIdentical(1, c.boxes...)
 	c.waitUntilSafe(3)
@@ -75,8 +75,8 @@ func TestLevel_RisesWhenLastOldBoxRetires(t *testing.T) {
 	l.stopAndVerify(c.boxes[:2]...)
 }
 
-// Rule: the circle rises when its last old box is given up. What that wrote into its journal
-// arrives after the switch, once it is upgraded and home.
+// The circle's format level rises when its last old box is declared lost. The writes in that box's
+// journal arrive after the migration, once the box has been upgraded and has rejoined.
 func TestLevel_RisesWhenLastOldBoxIsDeclaredLost(t *testing.T) {
 	t.Parallel()
 	old, current := buildFirstRelease(t, "redhen"), buildCurrent(t, "")
@@ -99,8 +99,9 @@ func TestLevel_RisesWhenLastOldBoxIsDeclaredLost(t *testing.T) {
 	l.upgradeAndRejoin(2)
 }
 
-// Rule: of two houses the new one gave the old one up, and rose. The old one is back: it takes the
-// release from its friend, by itself, and comes home with all that it has.
+// In a circle of two houses, the new box declares the old box lost, and the format level rises.
+// When the old box returns, it fetches the release from its peer by itself and rejoins with all of
+// its data.
 func TestFirstRelease_RemovedBoxUpdatesAndRejoins(t *testing.T) {
 	t.Parallel()
 	card := buildFirstRelease(t, "card")
@@ -123,7 +124,8 @@ func TestFirstRelease_RemovedBoxUpdatesAndRejoins(t *testing.T) {
 	l.upgradeAndRejoin(1)
 }
 
-// reduceToSingleCopies has the files of the second and the third keeper be at their own boxes alone.
+// reduceToSingleCopies reduces the spaces of the second and third keeper to one copy each, on their
+// own boxes.
 func (c *testCircle) reduceToSingleCopies() {
 	c.t.Helper()
 	for i := 1; i < 3; i++ {
@@ -134,7 +136,8 @@ func (c *testCircle) reduceToSingleCopies() {
 	})
 }
 
-// startWorkloadWithNameCollisions gives each space names that are two at level 1 and one at level 2, and begins the load.
+// startWorkloadWithNameCollisions writes file names to each space that are distinct at format level
+// 1 but collide at level 2. It then starts the workload.
 func (c *testCircle) startWorkloadWithNameCollisions() *workload {
 	c.t.Helper()
 	for owner := range c.boxes {
@@ -143,7 +146,7 @@ func (c *testCircle) startWorkloadWithNameCollisions() *workload {
 	return c.startWorkload()
 }
 
-// restartAndWait restarts a box with another program; then all boxes serve all spaces.
+// restartAndWait restarts box i with the given program and waits until all boxes serve all spaces.
 func (l *workload) restartAndWait(i int, program string) {
 	l.circle.t.Helper()
 	l.circle.restartBox(i, program)
@@ -151,7 +154,8 @@ func (l *workload) restartAndWait(i int, program string) {
 	l.circle.waitUntilSafe(len(l.circle.boxes))
 }
 
-// checkMigrated sees that the circle and its spaces have level 2, and what became of the twins.
+// checkMigrated checks that the circle and its spaces have the current format level, and that the
+// colliding file names were resolved.
 func (l *workload) checkMigrated(boxes ...*boxproc.Box) {
 	c := l.circle
 	c.t.Helper()
@@ -169,7 +173,8 @@ func (l *workload) checkMigrated(boxes ...*boxproc.Box) {
 	l.checkReplicasIdentical(layout.FormatLevel, boxes...)
 }
 
-// checkRejoinRefusedAsTooOld starts a box that was given up with its old program: it serves by its journal, and is not let in.
+// checkRejoinRefusedAsTooOld starts a box that was removed from the circle, with its old program.
+// The box must serve requests from its journal, and the circle must refuse to let it rejoin.
 func (l *workload) checkRejoinRefusedAsTooOld(i int) {
 	c := l.circle
 	c.t.Helper()
@@ -187,7 +192,8 @@ func (l *workload) checkRejoinRefusedAsTooOld(i int) {
 	}
 }
 
-// upgradeAndRejoin upgrades that box and lets it in; all that anybody wrote is everywhere.
+// upgradeAndRejoin upgrades the removed box i and lets it rejoin. It then checks that every box has
+// every write.
 func (l *workload) upgradeAndRejoin(i int) {
 	c := l.circle
 	c.t.Helper()
@@ -198,11 +204,12 @@ func (l *workload) upgradeAndRejoin(i int) {
 	l.checkReplicasIdentical(layout.FormatLevel, c.boxes...)
 	list, err := c.boxes[0].ListDir(c.t.Context(), keeperLogin(i), "")
 	must(c.t, err)
-	names := map[string]string{} // by content
+	names := map[string]string{} // keyed by file content
 	for _, e := range list {
 		names[c.newDAVClient(0, i).requestFile("GET", e.Name, "").body] = e.Name
 	}
-	// Writes overtake each other: either twin of the journal may be the one that stands beside the other.
+	// Writes can be reordered, so either of the two colliding files in the journal may become the
+	// conflict copy.
 	for content, want := range map[string]string{"Maße.txt": "Maße.txt", "changed apart": "Masse (", "Floß.txt": "Floß", "Floss.txt": "Floss"} {
 		if !strings.HasPrefix(names[content], want) {
 			c.t.Errorf("%q is called %q, want %q", content, names[content], want)
@@ -210,8 +217,8 @@ func (l *workload) upgradeAndRejoin(i int) {
 	}
 }
 
-// checkOldProgramRefusesToRun starts a box with a program that is too old and takes no updates, and sees that it says
-// so on its pages and is no part of the circle.
+// checkOldProgramRefusesToRun starts a box with a program that is too old and does not accept
+// updates. It checks that the box says so in its web UI and does not take part in the circle.
 func (c *testCircle) checkOldProgramRefusesToRun(cfg boxproc.Config, program string) {
 	c.t.Helper()
 	cmd := exec.CommandContext(c.t.Context(), program, "run", "--state", cfg.StateDir, "--http", cfg.HTTPAddr, "--p2p", fmt.Sprint(cfg.P2PPort), "--no-lan", "--listen", "127.0.0.1")

@@ -13,9 +13,9 @@ import (
 	"redhen/images/layout"
 )
 
-// Rule: a gift with this release gets the next one from its giver, restarts and joins; of one that
-// takes no updates the giver is told. A member that finds itself too old takes the release from a
-// friend, or from its keeper.
+// A gift box with the current release gets the next release from its giver, restarts and joins. If
+// the gift box does not accept updates, the giver is notified. A member that finds itself too old
+// gets the release from a peer or from its keeper.
 func TestNextRelease_UpdatesOutdatedBox(t *testing.T) {
 	t.Parallel()
 	current, next := buildUpdatable(t), makeUpdateFile(t, buildCurrent(t, "redhen_next"), layout.FormatLevel+1)
@@ -51,7 +51,8 @@ func TestNextRelease_UpdatesOutdatedBox(t *testing.T) {
 	must(t, c.newDAVClient(0, 0).checkFiles("", fileContents{"kept": "kept"}))
 }
 
-// Rule: a box with this release that was given up by a friend with the next takes that at once, and comes home.
+// A box with the current release was removed from the circle by a peer with the next release. The
+// removed box installs that release immediately and rejoins.
 func TestNextRelease_UpdatesRemovedBoxBeforeRejoin(t *testing.T) {
 	t.Parallel()
 	current, next := buildUpdatable(t), makeUpdateFile(t, buildCurrent(t, "redhen_next"), layout.FormatLevel+1)
@@ -69,7 +70,8 @@ func TestNextRelease_UpdatesRemovedBoxBeforeRejoin(t *testing.T) {
 	c.retryUntilOK(func() error { return c.newDAVClient(0, 1).checkFiles("", fileContents{"apart": "apart"}) })
 }
 
-// restartWithoutUpdates starts an installed box without the releases that it has taken, as on an older card.
+// restartWithoutUpdates restarts an installed box without the releases that it has applied, as if
+// it ran from an older disk.
 func (c *testCircle) restartWithoutUpdates(i int) {
 	c.t.Helper()
 	b := c.boxes[i]
@@ -80,9 +82,9 @@ func (c *testCircle) restartWithoutUpdates(i int) {
 	c.restartBox(i, b.Program, "--updates")
 }
 
-// uploadUpdate sends an update as the form of a box that is too old does.
+// uploadUpdate uploads an update file in the same way as the form on a box that is too old.
 func (d davClient) uploadUpdate(file []byte) davResponse {
-	var body bytes.Buffer // writing to it never fails
+	var body bytes.Buffer // writes to a bytes.Buffer never fail
 	form := multipart.NewWriter(&body)
 	part, _ := form.CreateFormFile("update", "redhen.update")
 	part.Write(file)

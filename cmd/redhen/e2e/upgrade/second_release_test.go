@@ -11,8 +11,9 @@ import (
 	"redhen/images/layout"
 )
 
-// Boxes of the second release and of this one share a circle, whichever of them invites or writes.
-// A box can go back until the last one is upgraded. Then the level rises, and all data is there.
+// Boxes with the second release and with the current one share a circle, regardless of which of
+// them invites or writes. A box can be downgraded until the last box is upgraded. The format level
+// then rises, and no data is lost.
 func TestSecondRelease_SharesACircleAndUpgrades(t *testing.T) {
 	t.Parallel()
 	old, current := buildAtCommit(t, secondReleaseCommit, "redhen"), buildCurrent(t, "")
@@ -30,7 +31,8 @@ func TestSecondRelease_SharesACircleAndUpgrades(t *testing.T) {
 	l.waitForProgress(c.boxes[:2]...)
 	c.restartBox(0, current)
 
-	// The old boxes apply a theft like the new ones, although they record less of it.
+	// The old boxes apply a theft report in the same way as the new ones, although they record
+	// fewer details.
 	stolen := c.boxes[3]
 	c.boxes = c.boxes[:3]
 	defer stolen.Stop()

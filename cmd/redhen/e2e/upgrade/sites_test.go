@@ -13,7 +13,8 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// publishWebxdcApp has the keeper of a new box try to.
+// publishWebxdcApp has the keeper of box i, which runs the current release, try to publish a webxdc
+// app as a site.
 func (c *testCircle) publishWebxdcApp(i int) error {
 	c.t.Helper()
 	dir := c.t.TempDir()
@@ -22,7 +23,8 @@ func (c *testCircle) publishWebxdcApp(i int) error {
 	return err
 }
 
-// checkSiteRefused guards that none is made beside an old box, and so no record of one.
+// checkSiteRefused checks that no site, and therefore no site record, can be created while the
+// circle has an old box.
 func (c *testCircle) checkSiteRefused(i int) {
 	c.t.Helper()
 	c.checkContains(fmt.Sprint(c.publishWebxdcApp(i)), "too old", "update")
@@ -31,7 +33,8 @@ func (c *testCircle) checkSiteRefused(i int) {
 	}
 }
 
-// checkWebxdcAppReplicates guards that the same command works once every box reads it, and that a record comes to another house.
+// checkWebxdcAppReplicates checks that the same command works once every box can read sites, and
+// that a webxdc update reaches another house.
 func (c *testCircle) checkWebxdcAppReplicates(i, other int) {
 	c.t.Helper()
 	must(c.t, c.publishWebxdcApp(i))
@@ -42,7 +45,7 @@ func (c *testCircle) checkWebxdcAppReplicates(i, other int) {
 	_, err = readBody(http.Post(at+"_updates", "text/plain", strings.NewReader(`{"key":"k","as":`+me[1]+`,"secret":`+me[2]+`,"update":{"payload":"milk"}}`)))
 	must(c.t, err)
 	c.waitUntil("the other has the record", func() bool {
-		body, _ := readBody(http.Get(c.boxes[other].URL() + "/~list/_updates")) // it may not know the site yet
+		body, _ := readBody(http.Get(c.boxes[other].URL() + "/~list/_updates")) // the box may not know the site yet
 		return strings.Contains(body, "milk")
 	})
 }

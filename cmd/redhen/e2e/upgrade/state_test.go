@@ -19,18 +19,18 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// stateSummary is what a box has of a shard on its disk.
+// stateSummary summarizes the state file that a box has on disk for a shard.
 type stateSummary struct {
 	path                string
 	appliedIndex, level uint64
 	hash                [32]byte
-	hasMarker           bool // it has the file that was written last
+	hasMarker           bool // contains the marker file, which was written last
 }
 
-// stateFilePaths returns the paths of a box's states, by shard.
+// stateFilePaths returns the paths of a box's state files, keyed by shard.
 func stateFilePaths(b *boxproc.Box) map[string]string {
 	all := map[string]string{}
-	paths, _ := filepath.Glob(filepath.Join(b.StateDir, "shards", "*-*.db")) // the pattern is good
+	paths, _ := filepath.Glob(filepath.Join(b.StateDir, "shards", "*-*.db")) // the pattern is valid
 	for _, path := range paths {
 		shard, _, _ := strings.Cut(filepath.Base(path), "-")
 		all[shard] = path
@@ -38,7 +38,8 @@ func stateFilePaths(b *boxproc.Box) map[string]string {
 	return all
 }
 
-// readStateFile reads a copy of a state that is in use: the first release tells nobody its hash.
+// readStateFile reads a copy of a state file that is in use. This is necessary because the first
+// release does not expose the hash of its state.
 func (c *testCircle) readStateFile(shard, path, marker string) (stateSummary, error) {
 	s, copied := stateSummary{path: path}, filepath.Join(c.dir, "copy.db")
 	b, err := os.ReadFile(path)
@@ -65,8 +66,9 @@ func (c *testCircle) readStateFile(shard, path, marker string) (stateSummary, er
 	return s, err
 }
 
-// checkReplicasIdentical holds the load until all states of each shard are at one index, behind all that was
-// written, and have a level. Those that are at one index must have the same bytes.
+// checkReplicasIdentical pauses the workload until all replicas of each shard are at the same
+// index, contain every write, and have the given format level. Replicas at the same index must have
+// identical content.
 func (l *workload) checkReplicasIdentical(level uint64, boxes ...*boxproc.Box) {
 	c, marker := l.circle, rand.Text()
 	c.t.Helper()
@@ -78,7 +80,7 @@ func (l *workload) checkReplicasIdentical(level uint64, boxes ...*boxproc.Box) {
 	c.retryUntilOK(func() error {
 		seen, marked, pairs := map[string]stateSummary{}, map[string]bool{}, 0
 		for _, b := range boxes {
-			if _, err := b.Scrub(c.t.Context(), func(api.ScrubProgress) {}); err != nil { // else a state may rest for minutes
+			if _, err := b.Scrub(c.t.Context(), func(api.ScrubProgress) {}); err != nil { // otherwise a state file may not be flushed for minutes
 				return err
 			}
 			for shard, path := range stateFilePaths(b) {

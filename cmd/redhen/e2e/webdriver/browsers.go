@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// The size of a phone's screen.
+// The size of a phone's screen, in CSS pixels.
 const screenWidth, screenHeight = 390, 844
 
-// Chromium is the browser of Android phones, and of most computers.
+// Chromium is the browser of Android phones and of most computers.
 var Chromium = BrowserKind{Name: "Chromium", driverProgram: "chromedriver", capabilities: func(cfg Config) (map[string]any, error) {
 	binary, err := findProgram("chromium", "chromium-browser", "google-chrome")
 	options := map[string]any{
@@ -24,7 +24,8 @@ var Chromium = BrowserKind{Name: "Chromium", driverProgram: "chromedriver", capa
 	return map[string]any{"browserName": "chrome", "goog:chromeOptions": options}, err
 }}
 
-// Firefox is Firefox. Its window is 500 pixels wide at least: they are made larger.
+// Firefox is Mozilla's browser. Its window is at least 500 pixels wide, so the CSS pixels are
+// scaled up to get the width of a phone.
 var Firefox = BrowserKind{Name: "Firefox", driverProgram: "geckodriver", capabilities: func(cfg Config) (map[string]any, error) {
 	binary, err := findProgram("firefox-esr", "firefox")
 	return map[string]any{"browserName": "firefox", "moz:firefoxOptions": map[string]any{
@@ -33,7 +34,7 @@ var Firefox = BrowserKind{Name: "Firefox", driverProgram: "geckodriver", capabil
 	}}, err
 }}
 
-// WebKit is the engine of Safari, and of every browser on an iPhone.
+// WebKit is the engine of Safari and of every browser on an iPhone.
 var WebKit = BrowserKind{Name: "WebKit", driverProgram: "WebKitWebDriver", needsDisplay: true, capabilities: func(cfg Config) (map[string]any, error) {
 	binary, err := findProgram("/usr/lib/*/webkit2gtk-4.1/MiniBrowser", "/usr/lib/*/webkit2gtk-4.0/MiniBrowser", "/usr/libexec/webkit2gtk-4.1/MiniBrowser")
 	return map[string]any{
@@ -41,7 +42,8 @@ var WebKit = BrowserKind{Name: "WebKit", driverProgram: "WebKitWebDriver", needs
 	}, err
 }}
 
-// TrustedSPKIHashes are those of Trusts, as Chromium takes them.
+// TrustedSPKIHashes returns the public key hashes of TrustedCAs, in the format of Chromium's
+// --ignore-certificate-errors-spki-list flag.
 func (cfg Config) TrustedSPKIHashes() string {
 	var keys []string
 	for _, c := range cfg.TrustedCAs {

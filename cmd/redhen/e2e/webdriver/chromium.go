@@ -2,12 +2,13 @@ package webdriver
 
 import "encoding/base64"
 
-// callDevTools sends Chromium a command of its own, beside the common protocol.
+// callDevTools sends Chromium a DevTools Protocol command, which is not part of WebDriver.
 func callDevTools[T any](b *Browser, command string, params any) (T, error) {
 	return sendCommand[T](b, "POST", "/goog/cdp/execute", map[string]any{"cmd": command, "params": params})
 }
 
-// FullPageScreenshot is a picture of the whole page, in light or dark colours; Chromium alone takes one.
+// FullPageScreenshot returns a screenshot of the entire page in the light or dark colour scheme.
+// Only Chromium supports it.
 func (b *Browser) FullPageScreenshot(dark bool) ([]byte, error) {
 	colours := map[bool]string{true: "dark", false: "light"}[dark]
 	type mediaFeature struct {

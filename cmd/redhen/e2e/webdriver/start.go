@@ -17,31 +17,34 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// BrowserKind is a family of browsers.
+// BrowserKind describes a family of browsers and how to start one.
 type BrowserKind struct {
 	Name          string
-	driverProgram string // the program that speaks the protocol
-	// capabilities is what a new browser is to be like.
+	driverProgram string // the program that implements WebDriver
+	// capabilities returns the WebDriver capabilities for a new session.
 	capabilities func(Config) (map[string]any, error)
-	// needsDisplay says that the browser needs one, if only a drawn one.
+	// needsDisplay is true if the browser needs an X display, which may be a virtual one.
 	needsDisplay bool
 }
 
-// Config says how a browser runs.
+// Config configures how a browser runs.
 type Config struct {
-	// Command and Dial run a program, and connect to it, where the phone is; nil: here.
+	// Command runs a program, and Dial connects to it, in the place where the simulated phone is.
+	// If they are nil, the local machine is used.
 	Command           func(ctx context.Context, name string, args ...string) *exec.Cmd
 	Dial              func(ctx context.Context, network, addr string) (net.Conn, error)
-	DisableJavaScript bool // pages run no scripts; Firefox alone can be driven so
-	// TrustedCAs are authorities that Chromium believes. With any, WebKit believes all.
+	DisableJavaScript bool // only Firefox can be driven without JavaScript
+	// TrustedCAs lists the certificate authorities that Chromium trusts. If the list is not empty,
+	// WebKit accepts all certificates.
 	TrustedCAs []*x509.Certificate
 }
 
-// driverPort is where the driver listens, on the loopback address of the phone.
+// driverPort is the port on which the driver listens, on the loopback address of the simulated
+// phone.
 const driverPort = "4444"
 
-// Start starts a browser, which ends with the test. It fails the test when
-// the machine has none of this kind.
+// Start starts a browser and stops it when the test ends. It fails the test if no browser of this
+// kind is installed.
 func (k BrowserKind) Start(t testing.TB, cfg Config) *Browser {
 	t.Helper()
 	driver, err := findProgram(k.driverProgram, localDriverPath(k.driverProgram))
@@ -72,7 +75,7 @@ func (k BrowserKind) Start(t testing.TB, cfg Config) *Browser {
 	if err := b.startSession(capabilities); err != nil {
 		t.Fatalf("start %s: %v\nit said:\n%s", k.Name, err, boxproc.LogTail(logPath, 12))
 	}
-	if k.needsDisplay { // whose windows are as large as they like
+	if k.needsDisplay { // such a browser picks its own window size
 		b.post("/window/rect", map[string]int{"x": 0, "y": 0, "width": screenWidth, "height": screenHeight})
 	}
 	t.Cleanup(func() {
@@ -84,17 +87,17 @@ func (k BrowserKind) Start(t testing.TB, cfg Config) *Browser {
 	return b
 }
 
-// localDriverPath is where make setup puts a driver that no package of Debian's has, seen from the
-// folder of a test.
+// localDriverPath returns the path at which make setup installs a driver that Debian does not
+// package. The path is resolved from the directory of a test.
 func localDriverPath(driver string) string {
-	path, _ := filepath.Abs(filepath.Join("../../../../out", driver, "bin", driver)) // fails without a folder: then it is not there
+	path, _ := filepath.Abs(filepath.Join("../../../../out", driver, "bin", driver)) // fails only without a working directory; the driver is then not found
 	return path
 }
 
-// startSession has the driver start the browser, as soon as it listens.
+// startSession waits until the driver listens, and has it start the browser.
 func (b *Browser) startSession(capabilities map[string]any) error {
 	type session struct{ SessionID string }
-	for deadline := time.Now().Add(commandTimeout); ; time.Sleep(20 * time.Millisecond) { // a real process
+	for deadline := time.Now().Add(commandTimeout); ; time.Sleep(20 * time.Millisecond) { // polls a real process
 		s, err := sendCommand[session](b, http.MethodPost, "/session", map[string]any{"capabilities": map[string]any{"alwaysMatch": capabilities}})
 		if err == nil {
 			b.sessionURL += "/session/" + s.SessionID
@@ -106,7 +109,8 @@ func (b *Browser) startSession(capabilities map[string]any) error {
 	}
 }
 
-// startProcess runs a program until the test ends; with it ends all that it started.
+// startProcess starts a program. When the test ends, the program is killed together with all of its
+// child processes.
 func startProcess(t testing.TB, cfg Config, env []string, logPath string, extra *os.File, name string, args ...string) {
 	t.Helper()
 	command := cfg.Command
@@ -133,7 +137,7 @@ func startProcess(t testing.TB, cfg Config, env []string, logPath string, extra 
 	})
 }
 
-// startVirtualDisplay draws a screen that nobody sees, and returns its name.
+// startVirtualDisplay starts an Xvfb virtual X server and returns its display name.
 func startVirtualDisplay(t testing.TB, cfg Config, env []string, logPath string) string {
 	t.Helper()
 	if _, err := exec.LookPath("Xvfb"); err != nil {
@@ -153,7 +157,8 @@ func startVirtualDisplay(t testing.TB, cfg Config, env []string, logPath string)
 	return fmt.Sprintf(":%d", n)
 }
 
-// findProgram returns the first of these programs that is there.
+// findProgram returns the path of the first of the programs that is installed. Absolute names may
+// be glob patterns.
 func findProgram(names ...string) (string, error) {
 	for _, name := range names {
 		if filepath.IsAbs(name) {

@@ -1,6 +1,6 @@
-// Package webdriver drives Chromium, Firefox and WebKit in tests, by the one protocol that
-// all of them speak (W3C WebDriver). Each browser is one person's phone: 390 pixels wide,
-// with a profile of its own, of which nothing is left when the test ends.
+// Package webdriver drives Chromium, Firefox and WebKit in tests, using the W3C WebDriver protocol
+// that all three support. Each browser simulates one user's phone. It is 390 pixels wide and has
+// its own profile, which is deleted when the test ends.
 package webdriver
 
 import (
@@ -16,20 +16,20 @@ import (
 	"time"
 )
 
-// Browser is a running browser with one page open.
+// Browser is a running browser with one open page.
 type Browser struct {
 	client     *http.Client
-	sessionURL string // where its commands go
+	sessionURL string // base URL for this browser's commands
 }
 
-// Element is something on a page, until that page is left.
+// Element is an element of a page. It is valid until the browser leaves that page.
 type Element struct {
 	browser *Browser
 	id      string
 }
 
-// Error is what a browser answers when it cannot do as told; Code is a word of the protocol,
-// such as "no such element".
+// Error is the response of a browser to a command that failed. Code is a WebDriver error code, such
+// as "no such element".
 type Error struct {
 	Code    string `json:"error"`
 	Message string `json:"message"`
@@ -37,7 +37,7 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Code + ": " + e.Message }
 
-// HasErrorCode reports whether a browser refused with this code.
+// HasErrorCode reports whether err is an [Error] with the given code.
 func HasErrorCode(err error, code string) bool {
 	e, ok := errors.AsType[*Error](err)
 	return ok && e.Code == code
@@ -46,7 +46,7 @@ func HasErrorCode(err error, code string) bool {
 // commandTimeout is how long one command may take on a slow machine.
 const commandTimeout = 2 * time.Minute
 
-// sendCommand sends one command and reads its answer into a T.
+// sendCommand sends one WebDriver command and decodes the value in its response into a T.
 func sendCommand[T any](b *Browser, method, path string, body any) (value T, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), commandTimeout)
 	defer cancel()
@@ -81,6 +81,7 @@ func sendCommand[T any](b *Browser, method, path string, body any) (value T, err
 	return value, json.Unmarshal(got.Value, &value)
 }
 
+// emptyParams is the body of a command that has no parameters.
 type emptyParams struct{}
 
 func (b *Browser) post(path string, body any) error {
@@ -88,19 +89,20 @@ func (b *Browser) post(path string, body any) error {
 	return err
 }
 
-// Open goes to an address, as if it was typed.
+// Open navigates to url, as if the user had typed it.
 func (b *Browser) Open(url string) error { return b.post("/url", map[string]string{"url": url}) }
 
-// Back presses the button of that name.
+// Back presses the browser's back button.
 func (b *Browser) Back() error { return b.post("/back", emptyParams{}) }
 
-// Reload presses the button of that name.
+// Reload presses the browser's reload button.
 func (b *Browser) Reload() error { return b.post("/refresh", emptyParams{}) }
 
-// URL is the address that the browser shows.
+// URL returns the address of the current page.
 func (b *Browser) URL() (string, error) { return sendCommand[string](b, http.MethodGet, "/url", nil) }
 
-// OpenTab opens another tab and goes there; it returns the one that was in sight before.
+// OpenTab opens a new tab and switches to it. It returns the handle of the tab that was active
+// before.
 func (b *Browser) OpenTab() (previous string, err error) {
 	if previous, err = sendCommand[string](b, http.MethodGet, "/window", nil); err != nil {
 		return "", err
@@ -112,27 +114,27 @@ func (b *Browser) OpenTab() (previous string, err error) {
 	return previous, b.SwitchTab(created.Handle)
 }
 
-// SwitchTab goes to a tab.
+// SwitchTab switches to the tab with the given handle.
 func (b *Browser) SwitchTab(tab string) error {
 	return b.post("/window", map[string]string{"handle": tab})
 }
 
-// FindElement returns the first element of an XPath.
+// FindElement returns the first element that matches an XPath expression.
 func (b *Browser) FindElement(xpath string) (Element, error) {
 	found, err := sendCommand[map[string]string](b, http.MethodPost, "/element", map[string]string{"using": "xpath", "value": xpath})
 	if err != nil {
 		return Element{}, err
 	}
-	for _, id := range found { // there is one
+	for _, id := range found { // the map has a single entry
 		return Element{b, id}, nil
 	}
 	return Element{}, fmt.Errorf("find %s: the browser names nothing", xpath)
 }
 
-// Click touches the middle of it.
+// Click clicks the centre of the element.
 func (e Element) Click() error { return e.browser.post("/element/"+e.id+"/click", emptyParams{}) }
 
-// Type writes into a field, in place of what was there.
+// Type replaces the content of an input field with text.
 func (e Element) Type(text string) error {
 	if err := e.browser.post("/element/"+e.id+"/clear", emptyParams{}); err != nil {
 		return err
@@ -140,17 +142,17 @@ func (e Element) Type(text string) error {
 	return e.browser.post("/element/"+e.id+"/value", map[string]string{"text": text})
 }
 
-// ChooseFiles gives a field for files those at these paths.
+// ChooseFiles selects the files at the given paths in a file input.
 func (e Element) ChooseFiles(paths ...string) error {
 	return e.browser.post("/element/"+e.id+"/value", map[string]string{"text": strings.Join(paths, "\n")})
 }
 
-// Text is what a person reads there.
+// Text returns the visible text of the element.
 func (e Element) Text() (string, error) {
 	return sendCommand[string](e.browser, http.MethodGet, "/element/"+e.id+"/text", nil)
 }
 
-// Screenshot is what the screen shows, as PNG.
+// Screenshot returns what the screen shows, as a PNG image.
 func (b *Browser) Screenshot() ([]byte, error) {
 	text, err := sendCommand[string](b, http.MethodGet, "/screenshot", nil)
 	if err != nil {
@@ -159,7 +161,7 @@ func (b *Browser) Screenshot() ([]byte, error) {
 	return base64.StdEncoding.DecodeString(text)
 }
 
-// RunScript runs the body of a function in the page, and returns its value.
+// RunScript runs script as the body of a JavaScript function in the page, and returns its result.
 func RunScript[T any](b *Browser, script string, args ...any) (T, error) {
 	if args == nil {
 		args = []any{}

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// Rule: what a browser refuses is known by its word, and a driver that speaks something else
-// is no answer.
+// A WebDriver error is recognized by its code. A response that is not in the WebDriver format is
+// reported as a different error.
 func TestBrowser_ReportsErrorCodes(t *testing.T) {
 	responses := map[string]string{
 		"/url":     `{"value":{"error":"no such window","message":"it was closed","stacktrace":""}}`,

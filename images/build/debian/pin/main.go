@@ -1,5 +1,5 @@
-// Command pin writes images/build/debian/pins.txt anew, with what Debian has now. It is run
-// from the folder of go.mod, by make pins.
+// Command pin regenerates images/build/debian/pins.txt with Debian's current package versions. make
+// pins runs it from the directory of go.mod.
 package main
 
 import (

@@ -1,4 +1,5 @@
-// Package updatetest makes update files around any program, for tests of installed boxes.
+// Package updatetest builds update files around an arbitrary executable, for tests of installed
+// boxes.
 package updatetest
 
 import (
@@ -18,13 +19,14 @@ import (
 	"redhen/provision/testtier"
 )
 
-// SigningKey signs the releases of tests.
+// SigningKey returns the key that signs test releases.
 func SigningKey() ed25519.PrivateKey {
 	sum := sha256.Sum256([]byte("releases"))
 	return ed25519.NewKeyFromSeed(sum[:])
 }
 
-// NewStamp is that of the release of a number, which is called "0.NUMBER" and trusts Key.
+// NewStamp returns the stamp of the test release with the given number. The release is named
+// "0.NUMBER" and trusts [SigningKey].
 func NewStamp(number uint64) selfupdate.Stamp {
 	return selfupdate.Stamp{
 		ReleaseInfo: layout.ReleaseInfo{Board: layout.AMD64, Release: fmt.Sprint("0.", number), Number: number, Level: layout.FormatLevel},
@@ -32,7 +34,7 @@ func NewStamp(number uint64) selfupdate.Stamp {
 	}
 }
 
-// StampedExecutable is code as the program of the release of a number.
+// StampedExecutable returns code with the stamp of the given release number appended.
 func StampedExecutable(t testing.TB, number uint64, code []byte) []byte {
 	t.Helper()
 	b, err := NewStamp(number).ApplyTo(code)
@@ -42,13 +44,14 @@ func StampedExecutable(t testing.TB, number uint64, code []byte) []byte {
 	return b
 }
 
-// BuildUpdate is the signed update file of the release of a number, whose root has a program.
+// BuildUpdate returns a signed update file for the given release number. Its root file system
+// contains the executable stamped.
 func BuildUpdate(t testing.TB, number uint64, stamped []byte) []byte {
 	t.Helper()
 	return BuildUpdateWithStamp(t, NewStamp(number), stamped)
 }
 
-// BuildUpdateWithStamp is Update for any stamp.
+// BuildUpdateWithStamp is like [BuildUpdate], but takes the release information from s.
 func BuildUpdateWithStamp(t testing.TB, s selfupdate.Stamp, stamped []byte) []byte {
 	t.Helper()
 	h := bundle.Header{Board: s.Board, Release: s.Release, Number: s.Number, Level: s.Level, Cmdlines: bundle.KernelCmdlines{UEFISlotA: "a", UEFISlotB: "b"}}
@@ -64,7 +67,7 @@ func BuildUpdateWithStamp(t testing.TB, s selfupdate.Stamp, stamped []byte) []by
 	return file.Bytes()
 }
 
-// buildSquashfs is a squashfs with nothing but a program.
+// buildSquashfs returns a squashfs that contains only the given executable.
 func buildSquashfs(t testing.TB, stamped []byte) []byte {
 	t.Helper()
 	testtier.RequireTool(t, "mksquashfs")

@@ -1,7 +1,10 @@
-// Command street is the first program of the Wi-Fi lab's machine. It loads simulated
-// radios, keeps all but one for itself in a network namespace of its own, and starts the
-// box beside it. Then it is the street around the box: it opens and closes networks, and is
-// a phone, as it is told over the second serial line.
+// Command labinit is the init process of the Wi-Fi lab's virtual machine. It loads the simulated
+// radios, moves all but one into a separate network namespace, and boots the box's image outside
+// that namespace.
+//
+// A second instance of the command runs inside the namespace and simulates the box's surroundings.
+// It starts and stops access points and acts as a phone, following the requests that it receives on
+// the second serial port.
 package main
 
 import (
@@ -33,12 +36,13 @@ func main() {
 	}
 	if err := runAsInit(); err != nil {
 		log.Print(err)
-		time.Sleep(time.Second) // for the console
+		time.Sleep(time.Second) // let the message reach the console
 		unix.Reboot(unix.LINUX_REBOOT_CMD_POWER_OFF)
 	}
 }
 
-// runAsInit begins as the first program, and ends as the box's.
+// runAsInit runs as PID 1. It sets up the radios, starts the simulator, and finally replaces itself
+// with the box's init.
 func runAsInit() error {
 	for _, m := range []string{"devtmpfs /dev", "proc /proc", "sysfs /sys", "tmpfs /run"} {
 		fsType, mountPoint, _ := strings.Cut(m, " ")
@@ -64,7 +68,7 @@ func runAsInit() error {
 	return execBoxInit()
 }
 
-// loadModules loads the modules in the order of their list.
+// loadModules loads the kernel modules in the order given in /modules/order.
 func loadModules() error {
 	list, err := os.ReadFile("/modules/order")
 	if err != nil {
@@ -84,7 +88,8 @@ func loadModules() error {
 	return nil
 }
 
-// moveRadiosToNamespace moves all radios but the first into the namespace of a process.
+// moveRadiosToNamespace moves all radios except the first into the network namespace of the process
+// pid.
 func moveRadiosToNamespace(pid int) error {
 	c, err := nl80211.New()
 	if err != nil {
@@ -109,7 +114,8 @@ func moveRadiosToNamespace(pid int) error {
 	return nil
 }
 
-// nl80211Request asks nl80211 in the network namespace of the first program, which becomes the box's.
+// nl80211Request sends an nl80211 request in the network namespace of PID 1, which is the box's
+// namespace.
 func nl80211Request(command uint8, a *netlink.AttributeEncoder, flags netlink.HeaderFlags) ([]genetlink.Message, error) {
 	attrs, err := a.Encode()
 	if err != nil {
@@ -133,7 +139,8 @@ func nl80211Request(command uint8, a *netlink.AttributeEncoder, flags netlink.He
 	return c.Execute(msg, family.ID, netlink.Request|flags)
 }
 
-// execBoxInit mounts the image's root in place of this one, and becomes its first program.
+// execBoxInit makes the image's root file system the root, and replaces this process with the
+// image's init.
 func execBoxInit() error {
 	const root = "/box"
 	if err := os.MkdirAll(root, 0o755); err != nil {
@@ -144,7 +151,7 @@ func execBoxInit() error {
 		if err = syscall.Mount("/dev/vda2", root, "squashfs", syscall.MS_RDONLY, ""); err == nil {
 			break
 		}
-		time.Sleep(100 * time.Millisecond) // the disk may come late
+		time.Sleep(100 * time.Millisecond) // the disk may appear late
 	}
 	if err != nil {
 		return fmt.Errorf("mount the image: %w", err)
@@ -164,7 +171,8 @@ func execBoxInit() error {
 	return syscall.Exec("/gokrazy/init", []string{"/gokrazy/init"}, nil)
 }
 
-// serveRequests does what it is told, one order a line.
+// serveRequests executes the requests that arrive on the second serial port, one JSON object per
+// line.
 func serveRequests() error {
 	tty, err := os.OpenFile("/dev/ttyS1", os.O_RDWR|syscall.O_NOCTTY, 0)
 	if err != nil {
@@ -184,7 +192,7 @@ func serveRequests() error {
 		if _, err := s.radioInterface(wifilab.PhoneRadio); err == nil {
 			break
 		}
-		time.Sleep(100 * time.Millisecond) // they are on their way
+		time.Sleep(100 * time.Millisecond) // the radios are still being moved here
 	}
 	if _, err := tty.WriteString("\n" + wifilab.ReadyLine + "\n"); err != nil {
 		return err

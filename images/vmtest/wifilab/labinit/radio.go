@@ -11,7 +11,8 @@ import (
 	"redhen/images/vmtest/wifilab"
 )
 
-// readBoxRadioState asks the kernel about the box's radio.
+// readBoxRadioState stores the regulatory domain and the power-saving state of the box's radio in
+// a.
 func readBoxRadioState(a *wifilab.Response) error {
 	country, err := queryBoxRadio(unix.NL80211_CMD_GET_REG, unix.NL80211_ATTR_REG_ALPHA2)
 	if err != nil {
@@ -22,7 +23,8 @@ func readBoxRadioState(a *wifilab.Response) error {
 	return err
 }
 
-// queryBoxRadio returns one attribute of the answer to a question, without the zeros at its end.
+// queryBoxRadio sends an nl80211 query about the box's radio, and returns one attribute of the
+// reply without its trailing zero bytes.
 func queryBoxRadio(command uint8, attribute uint16) (string, error) {
 	query, err := newBoxRadioAttrs()
 	if err != nil {
@@ -44,7 +46,7 @@ func queryBoxRadio(command uint8, attribute uint16) (string, error) {
 	return "", fmt.Errorf("the answer to %d has no attribute %d", command, attribute)
 }
 
-// enablePowerSave has the box's radio save power.
+// enablePowerSave enables power saving on the box's radio.
 func enablePowerSave() error {
 	a, err := newBoxRadioAttrs()
 	if err != nil {
@@ -55,9 +57,10 @@ func enablePowerSave() error {
 	return err
 }
 
-// newBoxRadioAttrs begins a request that names the box's radio.
+// newBoxRadioAttrs returns an attribute encoder that already holds the interface index of the box's
+// radio.
 func newBoxRadioAttrs() (*netlink.AttributeEncoder, error) {
-	b, err := os.ReadFile("/sys/class/net/wlan0/ifindex") // mounted before the street had a namespace
+	b, err := os.ReadFile("/sys/class/net/wlan0/ifindex") // sysfs was mounted before the simulator had its own namespace
 	if err != nil {
 		return nil, err
 	}

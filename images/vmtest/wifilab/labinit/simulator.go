@@ -28,12 +28,12 @@ import (
 	"redhen/images/vmtest/wifilab"
 )
 
-// simulator is what is around the box.
+// simulator simulates the box's surroundings: access points and a phone.
 type simulator struct {
-	stopAPFuncs     map[int]func() // by radio: closes it
+	stopAPFuncs     map[int]func() // functions that stop the access points, by radio
 	phoneSupplicant *subprocess.Child
 	httpClient      *http.Client
-	resolver        *net.Resolver // of the phone
+	resolver        *net.Resolver // the phone's DNS resolver
 }
 
 func newSimulator() *simulator {
@@ -56,7 +56,7 @@ func newSimulator() *simulator {
 	return s
 }
 
-// handleRequest carries out one order.
+// handleRequest executes one request.
 func (s *simulator) handleRequest(o wifilab.Request) (a wifilab.Response) {
 	var err error
 	switch o.Do {
@@ -98,7 +98,8 @@ func (s *simulator) handleRequest(o wifilab.Request) (a wifilab.Response) {
 	return a
 }
 
-// startAccessPoint opens a network on a radio, with addresses 10.0.RADIO.x.
+// startAccessPoint starts an access point with a DHCP server on a radio. The network uses the
+// addresses 10.0.RADIO.x.
 func (s *simulator) startAccessPoint(o wifilab.Request) error {
 	iface := fmt.Sprint("wlan", o.Radio)
 	conf := fmt.Sprintf("/run/ap%d.conf", o.Radio)
@@ -131,7 +132,7 @@ func (s *simulator) startAccessPoint(o wifilab.Request) error {
 	return nil
 }
 
-// radioInterface returns an interface of the street.
+// radioInterface returns the network interface of radio n.
 func (s *simulator) radioInterface(n int) (*nl80211.Interface, error) {
 	c, err := nl80211.New()
 	if err != nil {
@@ -150,7 +151,7 @@ func (s *simulator) radioInterface(n int) (*nl80211.Interface, error) {
 	return nil, fmt.Errorf("no radio %d", n)
 }
 
-// waitForRadio waits until a radio is of a kind and on a channel.
+// waitForRadio waits until radio n has the given interface type and is on a channel.
 func (s *simulator) waitForRadio(n int, kind nl80211.InterfaceType) error {
 	for range 200 {
 		if i, err := s.radioInterface(n); err == nil && i.Type == kind && i.Frequency > 0 {
@@ -161,9 +162,9 @@ func (s *simulator) waitForRadio(n int, kind nl80211.InterfaceType) error {
 	return fmt.Errorf("radio %d is not open", n)
 }
 
-// scanSSIDs names what the phone sees.
+// scanSSIDs returns the SSIDs that the phone can see.
 func (s *simulator) scanSSIDs() (names []string, err error) {
-	r, _, err := wifi.OpenRadio(wifi.SupplicantConfig{}, nil) // the first of the street; any sees the same
+	r, _, err := wifi.OpenRadio(wifi.SupplicantConfig{}, nil) // the simulator's first radio; all radios see the same
 	if err != nil {
 		return nil, err
 	}
@@ -174,7 +175,7 @@ func (s *simulator) scanSSIDs() (names []string, err error) {
 	return names, err
 }
 
-// connectPhone has the phone join a network, and returns its address there.
+// connectPhone connects the phone to a network and returns the phone's IP address.
 func (s *simulator) connectPhone(o wifilab.Request) (string, error) {
 	s.disconnectPhone()
 	iface := fmt.Sprint("wlan", wifilab.PhoneRadio)
@@ -186,7 +187,7 @@ func (s *simulator) connectPhone(o wifilab.Request) (string, error) {
 	if s.phoneSupplicant, err = subprocess.Start(nil, "/usr/sbin/wpa_supplicant", "-Dnl80211", "-i"+iface, "-c/run/phone.conf"); err != nil {
 		return "", err
 	}
-	for range 8 { // a join under emulation takes its time
+	for range 8 { // joining is slow under emulation
 		var ip string
 		if ip, err = acquireDHCPLease(iface); err == nil {
 			return ip, nil
@@ -196,7 +197,7 @@ func (s *simulator) connectPhone(o wifilab.Request) (string, error) {
 	return "", err
 }
 
-// acquireDHCPLease asks for an address and takes it.
+// acquireDHCPLease obtains an address by DHCP and assigns it to iface.
 func acquireDHCPLease(iface string) (string, error) {
 	c, err := nclient4.New(iface, nclient4.WithTimeout(3*time.Second), nclient4.WithRetry(2))
 	if err != nil {
@@ -223,7 +224,7 @@ func (s *simulator) disconnectPhone() {
 	ifaddr.ClearIPv4(fmt.Sprint("wlan", wifilab.PhoneRadio))
 }
 
-// browse is a browser's request.
+// browse sends an HTTP request as the phone's browser.
 func (s *simulator) browse(o wifilab.Request, a *wifilab.Response) error {
 	method, body := http.MethodGet, io.Reader(nil)
 	if o.Do == "post" {
@@ -255,7 +256,7 @@ func doHTTPRequest(c *http.Client, req *http.Request, a *wifilab.Response) error
 	return err
 }
 
-// killBoxProcess kills a program of the box by its name, as if it had crashed.
+// killBoxProcess kills the box's processes that have the given name, to simulate a crash.
 func killBoxProcess(name string) error {
 	simulatorNS, err := os.Readlink("/proc/self/ns/net")
 	if err != nil {
@@ -267,7 +268,7 @@ func killBoxProcess(name string) error {
 	}
 	killed := 0
 	for _, dir := range all {
-		comm, _ := os.ReadFile(dir + "/comm") // it may have ended
+		comm, _ := os.ReadFile(dir + "/comm") // the process may have exited
 		if ns, _ := os.Readlink(dir + "/ns/net"); strings.TrimSpace(string(comm)) != name || ns == simulatorNS {
 			continue
 		}
@@ -286,7 +287,8 @@ func killBoxProcess(name string) error {
 	return nil
 }
 
-// fetchBoxLog is gokrazy's page about a program of the box, which only root of the box reaches.
+// fetchBoxLog fetches gokrazy's status page for one of the box's programs, which includes its log.
+// Only the box's root user can reach that page.
 func fetchBoxLog(program string, a *wifilab.Response) error {
 	c := &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		var d net.Dialer

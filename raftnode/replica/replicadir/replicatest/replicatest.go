@@ -1,4 +1,4 @@
-// Package replicatest gives tests a folder of replicas without a node.
+// Package replicatest provides a replica directory for tests that do not run a node.
 package replicatest
 
 import (
@@ -19,10 +19,11 @@ import (
 	"redhen/raftnode/storage/raftlog"
 )
 
-// SpaceID is the shard that Begun begins.
+// SpaceID is the shard of the replica that [NewReplica] creates.
 const SpaceID ident.ShardID = 7
 
-// NewFolder returns an empty folder, with a log that runs until the test ends. Its box knows no circle.
+// NewFolder returns an empty replica directory whose raft log runs until the test ends. Its box
+// does not belong to a circle.
 func NewFolder(t testing.TB) *replicadir.Folder {
 	t.Helper()
 	log, err := raftlog.Open(raftlog.Config{Dir: t.TempDir(), SegmentBytes: 64 << 10})
@@ -38,7 +39,8 @@ func NewFolder(t testing.TB) *replicadir.Folder {
 	}
 }
 
-// NewReplica returns replica 1 of Space, open: one of two voters, with entry 1 in its state and entry 2 only in its log.
+// NewReplica returns the open replica 1 of [SpaceID], which is one of two voters. Entry 1 is
+// applied to its state, and entry 2 is only in its raft log.
 func NewReplica(t testing.TB, f *replicadir.Folder) *replicadir.Replica {
 	t.Helper()
 	r, _, err := f.Open(SpaceID, 1, nil)
@@ -55,6 +57,7 @@ func NewReplica(t testing.TB, f *replicadir.Folder) *replicadir.Replica {
 	return r
 }
 
+// emptyCircleInfo implements [replicadir.CircleInfo] for a box that does not belong to a circle.
 type emptyCircleInfo struct{}
 
 func (emptyCircleInfo) ViewCircleState(func(circlestate.View) error) error {

@@ -2,14 +2,15 @@ package vfstest
 
 import "path"
 
-// dirOp is one change of names: a creation (no from), a removal (no to) or a rename.
+// dirOp is a change to directory entries: a creation (oldPath is empty), a removal (newPath is
+// empty) or a rename.
 type dirOp struct {
 	oldPath, newPath           string
 	inode                      *inode
-	oldDirSynced, newDirSynced bool // that directory was synced since
+	oldDirSynced, newDirSynced bool // the directory was synced after the change
 }
 
-// recordDirOp does op to the names that programs see, and remembers it as not durable.
+// recordDirOp applies op to the file names that programs see, and records op as not yet durable.
 func (d *Disk) recordDirOp(op dirOp) {
 	op.oldDirSynced, op.newDirSynced = op.oldPath == "", op.newPath == ""
 	if replaced := d.files[op.newPath]; replaced != nil && replaced != op.inode {
@@ -22,8 +23,8 @@ func (d *Disk) recordDirOp(op dirOp) {
 	d.pendingDirOps = append(d.pendingDirOps, op)
 }
 
-// applyTo does the change to a set of names. A rename or removal of a file that the
-// set does not have is no change.
+// applyTo applies the change to a map from paths to files. A rename or removal has no effect if the
+// map does not have the file under its old path.
 func (o dirOp) applyTo(names map[string]*inode) {
 	if o.oldPath != "" {
 		if names[o.oldPath] != o.inode {
@@ -36,8 +37,8 @@ func (o dirOp) applyTo(names map[string]*inode) {
 	}
 }
 
-// syncDirOps makes the changes in dir durable. A rename between two directories
-// is durable when both were synced. Order among the durable ones is kept.
+// syncDirOps makes the pending changes in dir durable, in their original order. A rename between
+// two directories becomes durable when both directories have been synced.
 func (d *Disk) syncDirOps(dir string) {
 	var rest []dirOp
 	for _, op := range d.pendingDirOps {
@@ -52,7 +53,8 @@ func (d *Disk) syncDirOps(dir string) {
 	d.pendingDirOps = rest
 }
 
-// applyPowerCutToDirs lets a power cut keep any subset of the changes not synced.
+// applyPowerCutToDirs simulates the effect of a power cut on directories. A random subset of the
+// unsynced changes survives.
 func (d *Disk) applyPowerCutToDirs() {
 	for _, op := range d.pendingDirOps {
 		if d.rng.IntN(2) == 0 {

@@ -11,22 +11,28 @@ import (
 	"time"
 )
 
-// inode is one file's content as programs see it, and what each sector may be
-// after a power cut.
+// inode holds a file's content as programs see it, and the contents that each sector may have after
+// a power cut.
 type inode struct {
-	data              []byte
-	sectorAllocated   []bool           // per sector: takes space
-	unsyncedVersions  map[int][][]byte // per dirty sector: contents it had since the last sync, the durable one first
-	failedSyncSectors map[int][]byte   // per sector that a failed sync gave up: what is on the disk
-	syncedSize        int              // as of the last sync
-	modTime           time.Time        // of the last write
-	label             []byte           // it outlives a power cut, also where the content does not
+	data []byte
+	// sectorAllocated records for each sector whether it has been written and so takes up disk
+	// space.
+	sectorAllocated []bool
+	// unsyncedVersions holds the earlier contents of each dirty sector since the last sync. The
+	// durable content comes first.
+	unsyncedVersions map[int][][]byte
+	// failedSyncSectors holds the on-disk content of each sector that a failed sync did not write
+	// and no longer treats as dirty.
+	failedSyncSectors map[int][]byte
+	syncedSize        int       // file size at the last sync
+	modTime           time.Time // time of the last write
+	label             []byte    // survives a power cut even if the content does not
 }
 
 func (n *inode) clone() *inode {
 	c := &inode{data: slices.Clone(n.data), sectorAllocated: slices.Clone(n.sectorAllocated), unsyncedVersions: map[int][][]byte{}, failedSyncSectors: maps.Clone(n.failedSyncSectors), syncedSize: n.syncedSize, modTime: n.modTime, label: n.label}
 	for s, v := range n.unsyncedVersions {
-		c.unsyncedVersions[s] = slices.Clone(v) // the contents themselves never change
+		c.unsyncedVersions[s] = slices.Clone(v) // the byte slices are immutable and can be shared
 	}
 	return c
 }
@@ -41,7 +47,7 @@ func (n *inode) allocatedSectorCount() int64 {
 	return k
 }
 
-// copySector returns a copy of one sector, zeros beyond the end.
+// copySector returns a copy of sector s. Bytes beyond the end of the file are zero.
 func (n *inode) copySector(s int) []byte {
 	b := make([]byte, SectorSize)
 	if s*SectorSize < len(n.data) {
@@ -50,7 +56,7 @@ func (n *inode) copySector(s int) []byte {
 	return b
 }
 
-// markDirty remembers what a sector was before it changes.
+// markDirty saves the current content of sector s before the sector is modified.
 func (n *inode) markDirty(s int) {
 	if n.unsyncedVersions == nil {
 		n.unsyncedVersions = map[int][][]byte{}
@@ -62,7 +68,8 @@ func (n *inode) markDirty(s int) {
 	n.unsyncedVersions[s] = append(n.unsyncedVersions[s], n.copySector(s))
 }
 
-// newSectorsNeeded returns how many sectors a write of [off, off+size) adds.
+// newSectorsNeeded returns the number of sectors that a write to the range [off, off+size) would
+// newly allocate.
 func (n *inode) newSectorsNeeded(off, size int) int64 {
 	var k int64
 	for s := off / SectorSize; s*SectorSize < off+size; s++ {
@@ -73,7 +80,8 @@ func (n *inode) newSectorsNeeded(off, size int) int64 {
 	return k
 }
 
-// prefixThatFits returns the longest part of b that adds at most that many sectors.
+// prefixThatFits returns the longest prefix of b that can be written at off while allocating at
+// most the given number of sectors.
 func (n *inode) prefixThatFits(b []byte, off int, sectors int64) []byte {
 	end := off
 	for end < off+len(b) {
@@ -104,7 +112,7 @@ func (n *inode) write(b []byte, off int) {
 	n.modTime = time.Now()
 }
 
-// truncate sets the size and returns the sectors set free.
+// truncate sets the file size and returns the number of sectors that this frees.
 func (n *inode) truncate(size int) (freed int64) {
 	for s := size / SectorSize; s*SectorSize < len(n.data); s++ {
 		n.markDirty(s)
@@ -121,8 +129,9 @@ func (n *inode) truncate(size int) (freed int64) {
 
 func (n *inode) markSynced() { n.unsyncedVersions, n.syncedSize = nil, len(n.data) }
 
-// applyPowerCut is the power cut: every dirty sector becomes one of its contents since
-// the last sync, the size the old or the new one.
+// applyPowerCut simulates the effect of a power cut on the file. Each dirty sector receives one of
+// the contents that it has had since the last sync. The file receives either its synced size or its
+// current size.
 func (n *inode) applyPowerCut(rng *rand.Rand, garbage bool) {
 	for s, b := range n.failedSyncSectors {
 		copy(n.data[min(s*SectorSize, len(n.data)):], b)
@@ -132,7 +141,7 @@ func (n *inode) applyPowerCut(rng *rand.Rand, garbage bool) {
 	if rng.IntN(2) == 0 {
 		size = n.syncedSize
 	}
-	mode := rng.IntN(3) // all old, all new, each on its own: extremes matter
+	mode := rng.IntN(3) // 0: all old, 1: all new, 2: random per sector; the extremes matter
 	for _, s := range sortedKeys(n.unsyncedVersions) {
 		versions := append(slices.Clone(n.unsyncedVersions[s]), n.copySector(s))
 		b := versions[pickSectorVersion(rng, mode, len(versions))]
@@ -152,6 +161,8 @@ func (n *inode) applyPowerCut(rng *rand.Rand, garbage bool) {
 	n.markSynced()
 }
 
+// pickSectorVersion returns the index of the sector version that survives a power cut: the oldest
+// in mode 0, the newest in mode 1, and a random one otherwise.
 func pickSectorVersion(rng *rand.Rand, mode, versions int) int {
 	switch mode {
 	case 0:
@@ -162,6 +173,7 @@ func pickSectorVersion(rng *rand.Rand, mode, versions int) int {
 	return rng.IntN(versions)
 }
 
+// garbageSector returns a sector that is filled with either 0xff or random bytes.
 func garbageSector(rng *rand.Rand) []byte {
 	b := make([]byte, SectorSize)
 	if rng.IntN(2) == 0 {
@@ -177,7 +189,7 @@ func sortedKeys(m map[int][][]byte) []int {
 	return slices.Sorted(maps.Keys(m))
 }
 
-// fileHandle is a handle.
+// fileHandle is an open file on a Disk. It implements vfs.File.
 type fileHandle struct {
 	disk         *Disk
 	inode        *inode
@@ -187,7 +199,8 @@ type fileHandle struct {
 	closed       bool
 }
 
-// checkUsable says whether the handle may be used; disk.mu is held.
+// checkUsable returns an error if the handle cannot be used for the operation. The caller must hold
+// disk.mu.
 func (f *fileHandle) checkUsable(op string, write bool) error {
 	switch {
 	case f.disk.poweredOff || f.restartEpoch != f.disk.restartEpoch:
@@ -200,7 +213,7 @@ func (f *fileHandle) checkUsable(op string, write bool) error {
 	return nil
 }
 
-// ReadAt reads as os.File.ReadAt does.
+// ReadAt behaves like os.File.ReadAt.
 func (f *fileHandle) ReadAt(b []byte, off int64) (int, error) {
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()
@@ -217,7 +230,7 @@ func (f *fileHandle) ReadAt(b []byte, off int64) (int, error) {
 	return n, nil
 }
 
-// WriteAt writes all, or a part and an error.
+// WriteAt writes all of b, or writes a prefix of b and returns an error.
 func (f *fileHandle) WriteAt(b []byte, off int64) (int, error) {
 	d := f.disk
 	d.mu.Lock()
@@ -245,7 +258,7 @@ func (f *fileHandle) WriteAt(b []byte, off int64) (int, error) {
 	return len(part), err
 }
 
-// Sync makes content and size durable. Under SetIgnoreSyncs it does nothing.
+// Sync makes the file's content and size durable. It has no effect while SetIgnoreSyncs is on.
 func (f *fileHandle) Sync() error {
 	d := f.disk
 	d.waitForSyncGate()
@@ -268,8 +281,9 @@ func (f *fileHandle) Sync() error {
 	return nil
 }
 
-// applyFailedSync is a failed sync on Linux: some sectors reached the disk, programs
-// go on reading what they wrote, and the next sync will not write the others.
+// applyFailedSync simulates a failed sync on Linux. Only some of the dirty sectors reach the disk.
+// Programs continue to read the data that they wrote, but the next sync does not write the
+// remaining sectors.
 func (n *inode) applyFailedSync(rng *rand.Rand) {
 	for _, s := range sortedKeys(n.unsyncedVersions) {
 		if rng.IntN(2) == 0 {
@@ -282,7 +296,7 @@ func (n *inode) applyFailedSync(rng *rand.Rand) {
 	}
 }
 
-// Truncate sets the size.
+// Truncate sets the file size in bytes.
 func (f *fileHandle) Truncate(size int64) error {
 	d := f.disk
 	d.mu.Lock()
@@ -304,21 +318,22 @@ func (f *fileHandle) Size() (int64, error) {
 	return int64(len(f.inode.data)), f.checkUsable("stat", false)
 }
 
-// ModTime returns when the file was last written.
+// ModTime returns the time of the last write to the file.
 func (f *fileHandle) ModTime() (time.Time, error) {
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()
 	return f.inode.modTime, f.checkUsable("stat", false)
 }
 
-// Label implements vfs.LabeledFile.
+// Label implements [vfs.LabeledFile].
 func (f *fileHandle) Label() []byte {
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()
 	return slices.Clone(f.inode.label)
 }
 
-// SetLabel implements vfs.LabeledFile. It counts as no operation, and takes no room.
+// SetLabel implements [vfs.LabeledFile]. It does not count as a disk operation and uses no disk
+// space.
 func (f *fileHandle) SetLabel(b []byte) error {
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()
@@ -329,7 +344,7 @@ func (f *fileHandle) SetLabel(b []byte) error {
 	return err
 }
 
-// Close ends the handle; it syncs nothing.
+// Close closes the handle without syncing the file.
 func (f *fileHandle) Close() error {
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()

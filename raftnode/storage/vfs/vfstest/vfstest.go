@@ -1,11 +1,15 @@
-// Package vfstest is a disk in memory that loses its power, fills up, fails and
-// rots on command, so that a test can prove what a format survives.
+// Package vfstest provides an in-memory disk with fault injection. On request the disk loses power,
+// runs out of space, returns I/O errors or corrupts data, so that a test can show which faults a
+// storage format survives.
 //
-// What a power cut leaves is drawn from the seed: of every 512-byte sector written
-// since its file was last synced, any content it has had since then (or garbage, see
-// Garbage); of a file's size, the old or the new one; of the creations, renames and
-// removals since the directory was last synced, any subset. Equal seeds and equal
-// calls give equal disks.
+// The state after a power cut is chosen at random, based on the disk's seed:
+//
+//   - Each 512-byte sector that was written since its file was last synced has any of the contents
+//     that it has had since then, or garbage (see [Disk.SetGarbageOnPowerCut]).
+//   - Each file has either its old or its new size.
+//   - Any subset of the creations, renames and removals since a directory was last synced survives.
+//
+// The same seed and the same calls always produce the same disk state.
 package vfstest
 
 import (
@@ -23,25 +27,25 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// SectorSize is the unit that a power cut keeps or loses as a whole, in bytes.
+// SectorSize is the size in bytes of a sector, the unit that a power cut keeps or loses atomically.
 const SectorSize = 512
 
-// ErrPowerCut is what every operation returns from the power cut until Restart or Resume,
-// and what handles opened before the cut return for ever.
+// ErrPowerCut is returned by every operation between a power cut and the next Restart or
+// ResumeAfterKill. Handles that were opened before the power cut return it permanently.
 var ErrPowerCut = errors.New("power cut")
 
-// Disk is a simulated disk. All methods are safe for concurrent use; the zero
-// value is not usable.
+// Disk is a simulated disk that implements vfs.FS. All methods are safe for concurrent use. The
+// zero value is not usable; call New.
 type Disk struct {
 	mu                sync.Mutex
 	rng               *rand.Rand
 	files             map[string]*inode
 	dirs              map[string]bool
 	durableFiles      map[string]*inode // the files as of each directory's last sync
-	pendingDirOps     []dirOp           // what was done to names since, in order
+	pendingDirOps     []dirOp           // directory changes since then, in order
 	poweredOff        bool
-	powerLostCh       chan struct{} // closed when the power goes
-	restartEpoch      int           // counts power cuts; an older handle is dead
+	powerLostCh       chan struct{} // closed when the power is cut
+	restartEpoch      int           // counts restarts; older handles are invalid
 	capacityBytes     int64
 	usedBytes         int64
 	operationCount    int
@@ -50,18 +54,19 @@ type Disk struct {
 	stats             Stats
 	garbageOnPowerCut bool
 	ignoreSyncs       bool
-	syncGate          chan struct{} // syncs of files wait until it is closed; nil: they do not
+	syncGate          chan struct{} // if non-nil, file syncs wait until it is closed
 }
 
 var _ vfs.FS = (*Disk)(nil)
 
-// Stats counts what was done to a disk since New.
+// Stats counts the writes and syncs on a Disk since it was created.
 type Stats struct {
 	Writes, Syncs, DirSyncs int
-	BytesWritten            int64 // written, before any rounding to sectors
+	BytesWritten            int64 // not rounded up to sectors
 }
 
-// New returns an empty disk of unlimited size, whose accidents are drawn from the seed.
+// New returns an empty disk of unlimited capacity. The seed determines the random outcome of all
+// faults.
 func New(seed uint64) *Disk {
 	return &Disk{
 		rng:            rand.New(rand.NewPCG(seed, 0x7265646865)),
@@ -73,15 +78,16 @@ func New(seed uint64) *Disk {
 	}
 }
 
-// OperationCount returns how many operations that change the disk were begun: writes,
-// syncs, truncations, creations, renames, removals, new directories.
+// OperationCount returns the number of modifying operations that have been started. These are
+// writes, syncs, truncations, file creations, renames, removals and directory creations.
 func (d *Disk) OperationCount() int { d.mu.Lock(); defer d.mu.Unlock(); return d.operationCount }
 
-// Stats returns the counters.
+// Stats returns the disk's write and sync counters.
 func (d *Disk) Stats() Stats { d.mu.Lock(); defer d.mu.Unlock(); return d.stats }
 
-// CutPowerAt cuts the power at the n-th operation from now on; 1 is the next, 0 means
-// never. A write that is cut may leave any of its sectors behind, a sync has done nothing for sure.
+// CutPowerAt schedules a power cut during the n-th operation from now. An n of 1 means the next
+// operation, and 0 means never. An interrupted write may leave any of its sectors on the disk. An
+// interrupted sync guarantees nothing.
 func (d *Disk) CutPowerAt(n int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -91,32 +97,36 @@ func (d *Disk) CutPowerAt(n int) {
 	}
 }
 
-// FailAt lets the n-th operation from now on return err. A write that fails has
-// written a part, a sync that fails forgets that the sectors were dirty, as Linux does.
+// FailAt makes the n-th operation from now fail with err. A failed write writes only a prefix of
+// its data. A failed sync marks the dirty sectors as clean without writing all of them, as Linux
+// does.
 func (d *Disk) FailAt(n int, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.injectedErrors[d.operationCount+n] = err
 }
 
-// SetCapacity limits the disk to that many bytes of written sectors; 0 means no
-// limit. It may be less than what is used: then nothing more can be added.
+// SetCapacity limits the total size of the written sectors to the given number of bytes. Zero means
+// no limit. The limit may be below the current usage, in which case no further sectors can be
+// allocated.
 func (d *Disk) SetCapacity(bytes int64) { d.mu.Lock(); defer d.mu.Unlock(); d.capacityBytes = bytes }
 
-// UsedBytes returns the bytes of all written sectors of all files that have a name.
+// UsedBytes returns the total size in bytes of the written sectors of all files that have not been
+// removed.
 func (d *Disk) UsedBytes() int64 { d.mu.Lock(); defer d.mu.Unlock(); return d.usedBytes }
 
-// SetGarbageOnPowerCut lets a power cut also leave nonsense in a sector that was being written.
+// SetGarbageOnPowerCut sets whether a power cut may also leave garbage in a sector that was being
+// written.
 func (d *Disk) SetGarbageOnPowerCut(on bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.garbageOnPowerCut = on
 }
 
-// SetIgnoreSyncs lets Sync and SyncDir return nil without making anything durable.
+// SetIgnoreSyncs sets whether Sync and SyncDir report success without making anything durable.
 func (d *Disk) SetIgnoreSyncs(on bool) { d.mu.Lock(); defer d.mu.Unlock(); d.ignoreSyncs = on }
 
-// StallSyncs has every sync of a file wait until goOn is called.
+// StallSyncs makes every file sync block until the returned function is called.
 func (d *Disk) StallSyncs() (resume func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -134,13 +144,15 @@ func (d *Disk) waitForSyncGate() {
 	}
 }
 
-// CutPower cuts the power now, until Restart or Resume.
+// CutPower cuts the power immediately. The power stays off until Restart or ResumeAfterKill is
+// called.
 func (d *Disk) CutPower() { d.mu.Lock(); defer d.mu.Unlock(); d.powerOff() }
 
 // IsPoweredOff reports whether the power is cut.
 func (d *Disk) IsPoweredOff() bool { d.mu.Lock(); defer d.mu.Unlock(); return d.poweredOff }
 
-// PowerLost returns a channel that is closed when the power is cut next.
+// PowerLost returns a channel that is closed at the next power cut, or is already closed if the
+// power is off.
 func (d *Disk) PowerLost() <-chan struct{} { d.mu.Lock(); defer d.mu.Unlock(); return d.powerLostCh }
 
 func (d *Disk) powerOff() {
@@ -159,8 +171,9 @@ func (d *Disk) powerOn() {
 	d.restartEpoch++
 }
 
-// Restart brings the disk back as the power cut left it; without a cut before,
-// it cuts the power first. Plans made by CutPowerAt and FailAt are forgotten.
+// Restart powers the disk on in the state that the power cut left it in. If the power is still on,
+// Restart first applies the data loss of a power cut. It cancels the faults that were scheduled
+// with CutPowerAt and FailAt.
 func (d *Disk) Restart() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -172,15 +185,17 @@ func (d *Disk) Restart() {
 	d.recomputeUsedBytes()
 }
 
-// ResumeAfterKill is what follows when not the power was cut but only the program killed: everything
-// written is still there, synced or not. Old handles and plans are forgotten as by Restart.
+// ResumeAfterKill is like Restart, but simulates that only the process was killed and the power
+// stayed on. All written data is still there, whether or not it was synced. As with Restart, old
+// handles become invalid and scheduled faults are canceled.
 func (d *Disk) ResumeAfterKill() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.powerOn()
 }
 
-// Clone returns a copy with its own accidents, drawn from the seed. Open handles stay with d.
+// Clone returns a copy of the disk that uses its own seed for the outcome of faults. Open handles
+// continue to refer to d.
 func (d *Disk) Clone(seed uint64) *Disk {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -210,12 +225,14 @@ func (d *Disk) Clone(seed uint64) *Disk {
 	return c
 }
 
-// FlipBit inverts one bit (0–7) of a file, durably; rot, not a write.
+// FlipBit durably inverts one bit (0 to 7) of the byte at offset in a file. It simulates corruption
+// and does not count as a write.
 func (d *Disk) FlipBit(name string, offset int64, bit uint) error {
 	return d.CorruptFile(name, func(b []byte) { b[offset] ^= 1 << (bit % 8) })
 }
 
-// CorruptFile lets fn change the bytes of a file in place, durably; fn must not keep the slice.
+// CorruptFile calls fn to modify a file's bytes in place and makes the result durable. The function
+// fn must not retain the slice.
 func (d *Disk) CorruptFile(name string, fn func([]byte)) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -228,8 +245,8 @@ func (d *Disk) CorruptFile(name string, fn func([]byte)) error {
 	return nil
 }
 
-// beginOperation counts an operation and says whether it happens. cut is true when the
-// power goes in the middle of it.
+// beginOperation counts an operation and returns the fault to inject into it, if any. The result
+// cut is true if the power fails in the middle of this operation.
 func (d *Disk) beginOperation(op, name string) (cut bool, err error) {
 	if d.poweredOff {
 		return false, ErrPowerCut
@@ -245,7 +262,7 @@ func (d *Disk) beginOperation(op, name string) (cut bool, err error) {
 	return false, nil
 }
 
-// reserveSectors takes n sectors from the free ones and returns how many there were.
+// reserveSectors reserves up to n free sectors and returns the number that it reserved.
 func (d *Disk) reserveSectors(n int64) int64 {
 	if d.capacityBytes > 0 {
 		n = max(0, min(n, (d.capacityBytes-d.usedBytes)/SectorSize))
@@ -261,7 +278,7 @@ func (d *Disk) recomputeUsedBytes() {
 	}
 }
 
-// OpenFile opens or creates a file in a directory that exists.
+// OpenFile opens or creates a file. The file's directory must exist.
 func (d *Disk) OpenFile(name string, flag int) (vfs.File, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -302,7 +319,7 @@ func (d *Disk) createFile(name string) error {
 	return err
 }
 
-// Rename moves a file to another name of this disk, replacing what is there.
+// Rename renames a file, replacing any existing file at newname.
 func (d *Disk) Rename(oldname, newname string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -317,7 +334,7 @@ func (d *Disk) Rename(oldname, newname string) error {
 	return err
 }
 
-// Remove removes a file. An open handle keeps reading it.
+// Remove removes a file. Open handles can still read the file.
 func (d *Disk) Remove(name string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -332,6 +349,8 @@ func (d *Disk) Remove(name string) error {
 	return err
 }
 
+// notExistError returns the error for an operation on a path that does not exist, or ErrPowerCut if
+// the power is off.
 func (d *Disk) notExistError(op, name string) error {
 	if d.poweredOff {
 		return ErrPowerCut
@@ -362,7 +381,8 @@ func (d *Disk) ReadDir(name string) ([]string, error) {
 	return names, nil
 }
 
-// MkdirAll makes a directory and its parents; each is durable when it exists.
+// MkdirAll creates a directory and any missing parents. Each directory is durable as soon as it
+// exists.
 func (d *Disk) MkdirAll(name string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -378,7 +398,7 @@ func (d *Disk) MkdirAll(name string) error {
 	return nil
 }
 
-// SyncDir makes what was done to the names in a directory durable.
+// SyncDir makes the creations, renames and removals in a directory durable.
 func (d *Disk) SyncDir(name string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -396,7 +416,7 @@ func (d *Disk) SyncDir(name string) error {
 	return err
 }
 
-// String describes the disk for a failing test.
+// String returns a summary of the disk for use in test failure messages.
 func (d *Disk) String() string {
 	d.mu.Lock()
 	defer d.mu.Unlock()

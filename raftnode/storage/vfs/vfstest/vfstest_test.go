@@ -58,7 +58,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// checkFSConformance is what the simulated disk and the operating system have to do alike.
+// checkFSConformance checks the behavior that the simulated disk and the operating system's file
+// system must have in common.
 func checkFSConformance(t *testing.T, d vfs.FS, dir string) {
 	must(t, d.MkdirAll(dir+"/a/b"))
 	f := mustCreate(t, d, dir+"/a/b/one")
@@ -122,7 +123,8 @@ func TestDisk_SyncedDataSurvivesPowerCut(t *testing.T) {
 	}
 }
 
-// TestDisk_PowerCutKeepsAnySubsetOfUnsyncedData checks that all outcomes happen: sectors old, new and mixed, a file that never was.
+// TestDisk_PowerCutKeepsAnySubsetOfUnsyncedData checks that a power cut produces every kind of
+// outcome: all sectors old, all new or a mixture, and a newly created file either kept or lost.
 func TestDisk_PowerCutKeepsAnySubsetOfUnsyncedData(t *testing.T) {
 	seen := map[string]bool{}
 	for seed := range uint64(200) {
@@ -215,7 +217,7 @@ func TestDisk_EnforcesCapacity(t *testing.T) {
 	if !vfs.IsDiskFull(err) || n != 2*vfstest.SectorSize {
 		t.Errorf("write over the limit: %d, %v", n, err)
 	}
-	mustWriteAt(t, f, 0, make([]byte, 4*vfstest.SectorSize)) // in place needs no room
+	mustWriteAt(t, f, 0, make([]byte, 4*vfstest.SectorSize)) // overwriting in place needs no free space
 	if _, err := d.OpenFile("g", os.O_RDWR|os.O_CREATE); !vfs.IsDiskFull(err) {
 		t.Errorf("create on a full disk: %v", err)
 	}
@@ -226,8 +228,9 @@ func TestDisk_EnforcesCapacity(t *testing.T) {
 	mustWriteAt(t, mustCreate(t, d, "g"), 0, make([]byte, vfstest.SectorSize))
 }
 
-// TestDisk_FailedSyncMayLoseData guards the trap of Linux: after a failed sync the next one
-// succeeds, the content reads well, and is gone after the power cut.
+// TestDisk_FailedSyncMayLoseData checks that the disk reproduces a pitfall of Linux. After a failed
+// sync, the next sync succeeds and reads return the new content, but a power cut may still lose
+// that content.
 func TestDisk_FailedSyncMayLoseData(t *testing.T) {
 	lost := 0
 	for seed := range uint64(50) {
@@ -289,7 +292,8 @@ func TestDisk_IgnoredSyncsLoseData(t *testing.T) {
 	}
 }
 
-// TestDisk_ResumeAfterKillKeepsUnsyncedData guards that a killed program loses nothing, and that the next power cut still may.
+// TestDisk_ResumeAfterKillKeepsUnsyncedData checks that killing the process loses no data, and that
+// a later power cut may still lose unsynced data.
 func TestDisk_ResumeAfterKillKeepsUnsyncedData(t *testing.T) {
 	lost := false
 	for seed := range uint64(20) {

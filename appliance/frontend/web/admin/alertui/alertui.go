@@ -1,5 +1,6 @@
-// Package alertui is the page on which people say how they are told of trouble: their address, the
-// circle's mail server, and a password for those who watch servers.
+// Package alertui serves the alert settings page. Users set the email address at which they receive
+// alerts. Keepers also configure the circle's mail server and create a password for the metrics
+// endpoint, for use by a monitoring system.
 package alertui
 
 import (
@@ -15,26 +16,26 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Templates are those of the page.
+// Templates holds the HTML templates of this package.
 //
 //go:embed templates
 var Templates embed.FS
 
-// Path is where the page is.
+// Path is the URL path of the alert settings page.
 const Path = "/me/tell"
 
-// AccountLister are the accounts of the circle.
+// AccountLister lists the accounts of the circle.
 type AccountLister interface {
 	Accounts() ([]circlestate.Account, error)
 }
 
-// Pages is the page. All fields are needed.
+// Pages serves the alert settings page. All fields are required.
 type Pages struct {
 	Alerts   *alert.Notifier
 	Accounts AccountLister
 }
 
-// Routes are for people who are logged in.
+// Routes returns the handlers that require a logged-in user, keyed by route pattern.
 func (p *Pages) Routes() map[string]page.Handler {
 	return map[string]page.Handler{
 		"GET " + Path:               func(q *page.Request) error { return p.renderSettings(q, q.NewForm(), settingsBody{}) },
@@ -46,6 +47,7 @@ func (p *Pages) Routes() map[string]page.Handler {
 	}
 }
 
+// requireKeeper wraps fn so that only keepers can call it.
 func requireKeeper(fn page.Handler) page.Handler {
 	return func(q *page.Request) error {
 		if !q.IsKeeper() {
@@ -55,16 +57,18 @@ func requireKeeper(fn page.Handler) page.Handler {
 	}
 }
 
-// settingsBody is what the page shows.
+// settingsBody is the template data of the alert settings page.
 type settingsBody struct {
-	FailedForm       string // the form that has something wrong: "address" or "server"
+	FailedForm       string // the form that has an error: "address" or "server"
 	IsKeeper         bool
 	EmailAddress     string
 	AppPasswordCount int
-	// Of the circle's server; From is empty while there is none.
+	// These fields describe the circle's mail server. SenderAddress is empty if no server is
+	// configured.
 	SenderAddress, ServerAddress, ServerLogin, RootCAs, ConfiguredBy string
 	MailProblem                                                      string
-	// MetricsURL is their address. Key is the password for it, just after it was made.
+	// MetricsURL is the URL of the metrics endpoint. MetricsPassword is set only in the response
+	// that creates the password.
 	MetricsURL, MetricsPassword, MetricsUser string
 	HasMetricsPassword                       bool
 }
@@ -99,7 +103,8 @@ func (p *Pages) renderSettings(q *page.Request, f *page.Form, b settingsBody) er
 	return q.Render("tell", page.Page{Title: q.Translate("tell.title"), ActiveTab: "me", Form: f, Body: b})
 }
 
-// DescribeMailProblem says what whoever looks has to mend about mail; false: nothing.
+// DescribeMailProblem returns the heading and text of a mail problem that the current user has to
+// fix. The result ok is false if there is no such problem.
 func DescribeMailProblem(q *page.Request, a *alert.Notifier) (head, text string, ok bool) {
 	server, err := a.MailSettings()
 	switch {
@@ -112,6 +117,7 @@ func DescribeMailProblem(q *page.Request, a *alert.Notifier) (head, text string,
 	return q.Translate("tell.undelivered"), q.Translate("tell.undelivered.text") + " " + describeMailFailure(q, t), t != ""
 }
 
+// describeMailFailure returns the translated explanation of a mail delivery failure.
 func describeMailFailure(q *page.Request, t mail.FailureReason) string {
 	return q.Translate(cmp.Or(map[mail.FailureReason]string{
 		mail.ErrServerUnreachable: "tell.why.unreached", mail.ErrUntrustedCertificate: "tell.why.untrusted", mail.ErrTLSUnavailable: "tell.why.unlocked",
@@ -119,7 +125,8 @@ func describeMailFailure(q *page.Request, t mail.FailureReason) string {
 	}[t], "tell.why.refused"))
 }
 
-// describeTestMailError says why a letter for trial was not sent; false: err is something else.
+// describeTestMailError returns the translated reason why a test email was not sent. The result ok
+// is false if err is unrelated to sending mail.
 func describeTestMailError(q *page.Request, err error) (text string, ok bool) {
 	switch t, is := errors.AsType[mail.FailureReason](err); {
 	case is:
@@ -172,7 +179,9 @@ func (p *Pages) handleSendTestMail(q *page.Request) error {
 	return nil
 }
 
-// handleSetMailServer wants the password anew each time: else a keeper could have another's sent to a server of their own.
+// handleSetMailServer configures the circle's mail server. The mail password must be entered again
+// each time. Otherwise a keeper could have the stored password of another keeper sent to a server
+// under their own control.
 func (p *Pages) handleSetMailServer(q *page.Request) error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -208,6 +217,8 @@ func (p *Pages) handleRemoveMailServer(q *page.Request) error {
 	return nil
 }
 
+// handleMetricsPassword creates a new password for the metrics endpoint, or revokes the current
+// one.
 func (p *Pages) handleMetricsPassword(q *page.Request) error {
 	f, err := q.ParseForm()
 	if err != nil {

@@ -1,5 +1,6 @@
-// Package domainui is the page about the public name of the circle, by which it is opened
-// from everywhere: to choose one, to see how it does, to forget it.
+// Package domainui serves the page for the circle's public domain name, at which the circle is
+// reachable from the internet. Keepers use the page to set the name, check its status, and remove
+// it.
 package domainui
 
 import (
@@ -16,24 +17,25 @@ import (
 	"redhen/provision/ident"
 )
 
-// Templates are the pages.
+// Templates holds the HTML templates of this package.
 //
 //go:embed templates
 var Templates embed.FS
 
-// KeeperKeyOpener know the password of a keeper; *circle.Circle does.
+// KeeperKeyOpener unlocks a keeper's signing key with their password, and thereby verifies the
+// password. [circle.Circle] implements it.
 type KeeperKeyOpener interface {
 	KeeperKey(ctx context.Context, keeper, password string) (ident.Key, error)
 }
 
-// Pages are the pages.
+// Pages serves the domain name page and its forms.
 type Pages struct {
 	DomainManager api.DomainManager
-	Registrar     FreeDomainRegistrar // nil: only with a token
+	Registrar     FreeDomainRegistrar // if nil, a free name requires an API token
 	KeeperKeys    KeeperKeyOpener
 }
 
-// Routes lists what people who are logged in may open, and send.
+// Routes returns the handlers that require a logged-in user, keyed by route pattern.
 func (p *Pages) Routes() map[string]page.Handler {
 	routes := map[string]page.Handler{
 		"GET /circle/name":           p.handleDomainPage,
@@ -47,21 +49,22 @@ func (p *Pages) Routes() map[string]page.Handler {
 	return routes
 }
 
-// providerTimeout is how long a page waits for the provider of a name.
+// providerTimeout is how long a page waits for the DNS provider.
 const providerTimeout = 30 * time.Second
 
-// domainBody is the page about the name.
+// domainBody is the template data of the domain name page.
 type domainBody struct {
 	page.BoxNames
 	api.DomainStatus
-	HouseSubdomains     []string // names of the houses, below that of the circle
-	CertExpiryText      string   // the certificate at this box; empty: it has none
-	IsBoxKeeper         bool     // the person keeps this box
-	SetupMethod         string   // the form that is shown: a provider of package domain, methodNewAccount, methodExistingAccount or "forget"; empty: none
-	CanRegisterFreeName bool     // the box can get a free name and the account for it
-	// CaptchaID is where the picture is that a person reads for an account; empty: none can be had now.
+	HouseSubdomains     []string // the houses' subdomains of the circle's domain
+	CertExpiryText      string   // expiry date of this box's certificate; empty if it has none
+	IsBoxKeeper         bool     // the user is the keeper of this box
+	SetupMethod         string   // the form shown: a DNS provider, a method constant, "forget", or empty
+	CanRegisterFreeName bool     // the box can register a free name and its account
+	// CaptchaID identifies the stored CAPTCHA that the user must solve to create an account. It is
+	// empty if no CAPTCHA is available.
 	CaptchaID           string
-	PendingRegistration *domain.PendingSignup // a free name that waits for its person; nil: none
+	PendingRegistration *domain.PendingSignup // a free name that awaits email confirmation, or nil
 }
 
 func (p *Pages) handleDomainPage(q *page.Request) error {
@@ -78,7 +81,7 @@ func (p *Pages) renderDomainPage(q *page.Request, f *page.Form, method string) e
 	}
 	if b.SetupMethod == methodNewAccount {
 		b.CaptchaID = p.fetchCaptcha(q)
-		f.Values["letters"] = "" // they were of another picture
+		f.Values["letters"] = "" // the solution belonged to the previous CAPTCHA
 	}
 	if b.Domain != "" && f.Values["domain"] == "" {
 		f.Values["domain"] = b.Domain
@@ -86,7 +89,8 @@ func (p *Pages) renderDomainPage(q *page.Request, f *page.Form, method string) e
 	return q.Render("name", page.Page{Title: q.Translate("name.title"), ActiveTab: "circle", Form: f, Body: b, AutoUpdates: b.PendingRegistration != nil})
 }
 
-// buildDomainBody tells how the name does; a way that there is not is none.
+// buildDomainBody returns the template data with the status of the domain name. An unknown setup
+// method is treated as no method.
 func (p *Pages) buildDomainBody(q *page.Request, method string) (domainBody, error) {
 	n, err := p.DomainManager.PublicName()
 	b := domainBody{BoxNames: q.LocalBoxNames(), DomainStatus: n, IsBoxKeeper: q.IsKeeperOfThisBox(), SetupMethod: method, CanRegisterFreeName: p.Registrar != nil}
@@ -114,7 +118,7 @@ func (p *Pages) buildDomainBody(q *page.Request, method string) (domainBody, err
 	return b, err
 }
 
-// settingsFromForm are those of a form; every way has fields of its own.
+// settingsFromForm reads the domain settings from a form. Each DNS provider has its own fields.
 func settingsFromForm(f *page.Form) domain.Settings {
 	s := domain.Settings{Domain: f.Get("domain"), Provider: f.Get("way"), Email: f.Get("email")}
 	switch s.Provider {
@@ -126,7 +130,7 @@ func settingsFromForm(f *page.Form) domain.Settings {
 	return s
 }
 
-// requiredFields are the fields that a way cannot do without.
+// requiredFields returns the form fields that a setup method requires.
 func requiredFields(method string) []string {
 	switch method {
 	case domain.ProviderDeSEC:
@@ -137,8 +141,8 @@ func requiredFields(method string) []string {
 	return []string{"domain", "password"}
 }
 
-// handleSetDomain takes a name. The keeper's password is asked, since whoever has the name can show
-// people pages that look like ours.
+// handleSetDomain sets the circle's domain name. It requires the keeper's password, because whoever
+// controls the name can show users pages that imitate ours.
 func (p *Pages) handleSetDomain(q *page.Request) error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -171,7 +175,7 @@ func (p *Pages) verifyKeeperPassword(q *page.Request, f *page.Form) error {
 	return err
 }
 
-// handleRemoveDomain ends the name.
+// handleRemoveDomain removes the circle's domain name.
 func (p *Pages) handleRemoveDomain(q *page.Request) error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -192,7 +196,8 @@ func (p *Pages) handleRemoveDomain(q *page.Request) error {
 	return nil
 }
 
-// handleServeVisitors has this box serve visitors of the name, or only pass them on.
+// handleServeVisitors sets whether this box serves visitors of the domain name itself or only
+// forwards them.
 func (p *Pages) handleServeVisitors(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()

@@ -10,12 +10,13 @@ import (
 	"redhen/appliance/public/domain"
 )
 
-// FreeDomainRegistrar gets a name that costs nothing, and the account for it; *domain.Manager does it.
-// The errors are *domain.SettingError for what can be corrected.
+// FreeDomainRegistrar registers a free domain name at desec.io, together with the account that the
+// name needs. [domain.Manager] implements it. Its methods return a *[domain.SettingError] for input
+// that the user can correct.
 type FreeDomainRegistrar interface {
 	NewCaptcha(ctx context.Context) (domain.Captcha, error)
 	StartSignup(ctx context.Context, f domain.SignupRequest) error
-	// UseExistingAccount takes a name with an account that the person has.
+	// UseExistingAccount registers a name using an account that the user already has.
 	UseExistingAccount(ctx context.Context, name, email, password string) error
 	PendingSignup() (domain.PendingSignup, bool)
 	ClearSignup() error
@@ -23,17 +24,18 @@ type FreeDomainRegistrar interface {
 
 var _ FreeDomainRegistrar = (*domain.Manager)(nil)
 
-// The ways to a free name: with a new account, or with one that the person has. With a token
-// of it, the way is domain.ProviderDeSEC.
+// These are the setup methods for a free domain name: with a new account, or with an account that
+// the user already has. If the user enters an API token of the account instead, the method is
+// [domain.ProviderDeSEC].
 const (
 	methodNewAccount      = "free"
 	methodExistingAccount = "account"
 )
 
-// captchaTimeout is how long a page waits for the picture with the letters.
+// captchaTimeout is how long a page waits for the CAPTCHA image.
 const captchaTimeout = 8 * time.Second
 
-// freeDomainRoutes lists the pages about a free name.
+// freeDomainRoutes returns the handlers for registering a free domain name.
 func (p *Pages) freeDomainRoutes() map[string]page.Handler {
 	return map[string]page.Handler{
 		"POST /circle/name/free":        p.handleRegisterWithNewAccount,
@@ -44,7 +46,7 @@ func (p *Pages) freeDomainRoutes() map[string]page.Handler {
 	}
 }
 
-// handleCaptchaImage sends the picture that a form shows.
+// handleCaptchaImage serves the CAPTCHA image that the registration form shows.
 func (p *Pages) handleCaptchaImage(q *page.Request) error {
 	captcha, ok := page.GetFlash[domain.Captcha](q.Flashes, q.User.Account, q.R.PathValue("id"))
 	if !ok {
@@ -56,7 +58,8 @@ func (p *Pages) handleCaptchaImage(q *page.Request) error {
 	return err
 }
 
-// fetchCaptcha puts a new picture on the shelf and returns its place there, empty when none can be had.
+// fetchCaptcha fetches a new CAPTCHA, stores it for the current user, and returns the ID under
+// which it is stored. It returns an empty string if no CAPTCHA is available.
 func (p *Pages) fetchCaptcha(q *page.Request) string {
 	ctx, cancel := context.WithTimeout(q.R.Context(), captchaTimeout)
 	defer cancel()
@@ -67,16 +70,17 @@ func (p *Pages) fetchCaptcha(q *page.Request) string {
 	return q.Flashes.Put(q.User.Account, captcha, time.Hour)
 }
 
-// handleRegisterWithNewAccount asks for a free name with a new account.
+// handleRegisterWithNewAccount requests a free domain name with a new account.
 func (p *Pages) handleRegisterWithNewAccount(q *page.Request) error {
 	rerender := func(f *page.Form) error { return p.renderDomainPage(q, f, methodNewAccount) }
 	return p.submitFreeDomainForm(q, rerender, []string{"domain", "email", "letters", "password"}, func(ctx context.Context, f *page.Form) error {
-		captcha, _ := page.GetFlash[domain.Captcha](q.Flashes, q.User.Account, f.Get("picture")) // an old one: desec.io refuses the letters
+		captcha, _ := page.GetFlash[domain.Captcha](q.Flashes, q.User.Account, f.Get("picture")) // if it has expired, desec.io rejects the solution
 		return p.Registrar.StartSignup(ctx, domain.SignupRequest{Domain: f.Get("domain"), Email: f.Get("email"), CaptchaID: captcha.ID, CaptchaSolution: f.Get("letters")})
 	})
 }
 
-// handleRegisterWithExistingAccount takes a name with an account that the person has.
+// handleRegisterWithExistingAccount registers a free domain name with an account that the user
+// already has.
 func (p *Pages) handleRegisterWithExistingAccount(q *page.Request) error {
 	rerender := func(f *page.Form) error { return p.renderDomainPage(q, f, methodExistingAccount) }
 	return p.submitFreeDomainForm(q, rerender, []string{"domain", "email", "desec-password", "password"}, func(ctx context.Context, f *page.Form) error {
@@ -84,7 +88,8 @@ func (p *Pages) handleRegisterWithExistingAccount(q *page.Request) error {
 	})
 }
 
-// submitFreeDomainForm does what a form about a free name asks for, once the keeper has proved who they are.
+// submitFreeDomainForm checks the required fields and the keeper's password, and then calls action.
+// It calls rerender to show the form again if there is an error that the user can correct.
 func (p *Pages) submitFreeDomainForm(q *page.Request, rerender func(*page.Form) error, required []string, action func(context.Context, *page.Form) error) error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -121,7 +126,7 @@ func (p *Pages) handleCancelRegistration(q *page.Request) error {
 	return nil
 }
 
-// handleLiveDomainStatus keeps the page up to date while a name is on its way.
+// handleLiveDomainStatus serves live updates of the page while a domain registration is pending.
 func (p *Pages) handleLiveDomainStatus(q *page.Request) error {
 	if !q.IsKeeper() {
 		return q.RenderKeepersOnly()

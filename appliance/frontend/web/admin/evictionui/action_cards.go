@@ -10,16 +10,18 @@ import (
 	"redhen/provision/ident"
 )
 
-// ActionCard is a note on somebody's first page, with the one thing to do.
+// ActionCard is a message on a user's home page, with one button for the action to take.
 type ActionCard struct {
-	// Key is the same as long as it is the same matter, whatever the language and the day.
+	// Key identifies the issue. It does not depend on the language or the date.
 	Key, Head, Text, Path, Button string
-	// It tells what a fault of this code says of these spaces.
+	// FaultCode is the code of the fault that this card reports for Spaces.
 	FaultCode status.FaultCode
 	Spaces    []string
 }
 
-// ActionCards returns the notes for whoever looks: of what is theirs and lost or under notice, and of last copies at their box.
+// ActionCards returns the cards for the current user. They cover the user's spaces that are lost or
+// have a pending eviction, and last copies that are about to be evicted from a box that the user
+// keeps.
 func ActionCards(q *page.Request, r status.Report) (list []ActionCard) {
 	for _, s := range slices.Concat(r.Spaces, r.SplitOffSpaces) {
 		if s.Lost && s.Owner == q.User.Account {
@@ -40,7 +42,8 @@ func ActionCards(q *page.Request, r status.Report) (list []ActionCard) {
 	return list
 }
 
-// addOrMergeCard adds a space to the note that says the same of others, or else adds its own.
+// addOrMergeCard adds space s to the card in list that has the same heading and text as c. If there
+// is no such card, it appends c for s.
 func addOrMergeCard(list []ActionCard, s status.Space, c ActionCard) []ActionCard {
 	i := slices.IndexFunc(list, func(o ActionCard) bool { return o.Head == c.Head && o.Text == c.Text })
 	if i < 0 {
@@ -51,10 +54,11 @@ func addOrMergeCard(list []ActionCard, s status.Space, c ActionCard) []ActionCar
 	return list
 }
 
-// maxListedSpaces is how many spaces a note names.
+// maxListedSpaces is the maximum number of spaces that a card lists.
 const maxListedSpaces = 3
 
-// formatSpaceNames calls spaces as whoever looks does.
+// formatSpaceNames returns a translated list of the spaces, using the names by which the current
+// user knows them.
 func formatSpaceNames(q *page.Request, r status.Report, spaces []string) string {
 	var list []string
 	for _, name := range spaces {
@@ -80,7 +84,7 @@ func lostSpaceCard(q *page.Request, s status.Space) ActionCard {
 
 func lostSpacePath(s status.Space) string { return "/lost/" + url.PathEscape(s.Name) }
 
-// lostSpaceHeadingKey is the key of the words that say so.
+// lostSpaceHeadingKey returns the message key of the heading for a lost space.
 func lostSpaceHeadingKey(s status.Space) string {
 	if len(s.OtherSideHouses) > 0 {
 		return "behind.head"
@@ -88,7 +92,7 @@ func lostSpaceHeadingKey(s status.Space) string {
 	return "going.lost.head"
 }
 
-// describeLossCause says how a space came to be lost.
+// describeLossCause explains how a space was lost.
 func describeLossCause(q *page.Request, s status.Space) string {
 	if len(s.OtherSideHouses) > 0 {
 		return q.Translate("behind.why", "houses", q.Translator.JoinList(s.OtherSideHouses))
@@ -110,7 +114,7 @@ func evictionCard(q *page.Request, r status.Report, s status.Space) ActionCard {
 	return c
 }
 
-// keeperNames names who keeps the boxes of some houses.
+// keeperNames returns the names of the keepers of the boxes in the given houses.
 func keeperNames(r status.Report, houses []string) (list []string) {
 	for _, h := range r.Houses {
 		for _, b := range h.Boxes {
@@ -122,7 +126,8 @@ func keeperNames(r status.Report, houses []string) (list []string) {
 	return list
 }
 
-// evictionAtOwnBox returns the copy under notice at a box of whoever looks.
+// evictionAtOwnBox returns the pending eviction of s from a box that the current user keeps, if
+// there is one.
 func evictionAtOwnBox(q *page.Request, s status.Space) (status.PendingEviction, bool) {
 	for _, g := range s.Evictions {
 		if isKeeperOfBox(q, g.Box) {
@@ -137,19 +142,23 @@ func isKeeperOfBox(q *page.Request, box ident.BoxID) bool {
 	return b.Keeper == q.User.Account
 }
 
+// lastCopyCard returns the card that warns a keeper that their box is about to evict a last copy of
+// someone else's space.
 func lastCopyCard(q *page.Request, s status.Space, g status.PendingEviction) ActionCard {
 	head, text := "going.keeper.head", "going.keeper"
 	if len(s.Evictions) > 1 {
 		head, text = "going.keeper.among.head", "going.keeper.among"
 	}
 	c := ActionCard{Head: head, Text: q.Translate(text, "when", g.DescribeDeadline(q.Translator)), Path: "/box", Button: q.Translate("box.title"), FaultCode: status.CodeLastCopyEvictionPending}
-	if g.Box != q.BoxID { // only at the box itself can anybody be ticked
+	if g.Box != q.BoxID { // a user can only be selected on that box's own page
 		c.Path, c.Button, c.FaultCode = status.FaultsPath, q.Translate("home.do.help"), ""
 	}
 	return c
 }
 
-// DescribeUserEvictions says on "My box" what this box keeps of a person against its keeper's word, or that they wait for a tick; else it is empty.
+// DescribeUserEvictions returns the text that the "My box" page shows next to a user. The text says
+// which of the user's spaces this box still stores although its keeper has refused them, or that a
+// lost space is waiting for a keeper to select the user. It is empty if neither applies.
 func DescribeUserEvictions(q *page.Request, r status.Report, user ident.AccountID) (text string) {
 	for _, s := range r.Spaces {
 		i := slices.IndexFunc(s.Evictions, func(g status.PendingEviction) bool { return g.Box == q.BoxID })

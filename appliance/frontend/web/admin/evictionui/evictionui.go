@@ -1,5 +1,10 @@
-// Package evictionui tells people of copies that keepers no longer want to keep, and of spaces that have none: the notes on
-// their first page, the download of everything, and the page on which a lost space begins anew.
+// Package evictionui informs users about pending evictions and lost spaces. A space is a tree of
+// files, such as a user's own files or an album. An eviction removes a box's copy of a space after
+// a notice period, because the box's keeper no longer wants to store it. A space is lost if no box
+// has a copy.
+//
+// The package provides the cards on the home page, a download of all affected spaces, and the page
+// on which an owner resets a lost space.
 package evictionui
 
 import (
@@ -18,35 +23,35 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Templates are the pages.
+// Templates holds the HTML templates of this package.
 //
 //go:embed templates
 var Templates embed.FS
 
-// RaftNode has the circle decide.
+// RaftNode proposes changes to the circle state and resets lost spaces.
 type RaftNode interface {
 	ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
 	ResetLostSpace(ctx context.Context, space ident.ShardID) error
 }
 
-// StatusReporter say where copies stand; *status.Monitor does.
+// StatusReporter reports where the copies of each space are. [status.Monitor] implements it.
 type StatusReporter interface {
 	Report(ctx context.Context) (status.Report, error)
 }
 
 var _ RaftNode = (*raftnode.Node)(nil)
 
-// Pages are the pages.
+// Pages serves the download of spaces with pending evictions, and the page of a lost space.
 type Pages struct {
 	Node   RaftNode
 	Status StatusReporter
 	Files  *filesui.Pages
 }
 
-// downloadAllPath is where everything under notice is downloaded.
+// downloadAllPath is the URL path that downloads all of a user's spaces with a pending eviction.
 const downloadAllPath = "/going/zip"
 
-// Routes lists what people who are logged in may open, and send.
+// Routes returns the handlers that require a logged-in user, keyed by route pattern.
 func (p *Pages) Routes() map[string]page.Handler {
 	return map[string]page.Handler{
 		"GET " + downloadAllPath: p.handleDownloadAll,
@@ -55,7 +60,8 @@ func (p *Pages) Routes() map[string]page.Handler {
 	}
 }
 
-// spacesPendingEviction returns the spaces of a person of which a copy is to go, their own first.
+// spacesPendingEviction returns the user's spaces that have a pending eviction, with the user's
+// personal space first.
 func spacesPendingEviction(r status.Report, login string) []status.Space {
 	list := slices.DeleteFunc(slices.Clone(r.Spaces), func(s status.Space) bool { return len(s.Evictions) == 0 || !s.HasMember(login) })
 	if i := slices.IndexFunc(list, func(s status.Space) bool { return s.Name == login }); i > 0 {
@@ -64,11 +70,12 @@ func spacesPendingEviction(r status.Report, login string) []status.Space {
 	return list
 }
 
-// markReadTimeout is how long a first page waits for the circle to note that it was read.
+// markReadTimeout is how long the home page waits for the circle to commit that a notice was read.
 const markReadTimeout = 2 * time.Second
 
-// MarkNoticesRead begins the notices for what belongs to whoever is about to be shown their first page. A page that is only
-// fetched ahead was not read; nor was one of which the circle could not be told.
+// MarkNoticesRead starts the notice periods for the spaces of the current user, who is about to see
+// the home page. A prefetched page does not count as read. Neither does a page for which the circle
+// could not commit the change.
 func (p *Pages) MarkNoticesRead(q *page.Request, r status.Report) {
 	if q.R.Method != http.MethodGet || q.R.Header.Get("Sec-Purpose") != "" {
 		return
@@ -90,7 +97,7 @@ func (p *Pages) MarkNoticesRead(q *page.Request, r status.Report) {
 	}
 }
 
-// handleDownloadAll sends all that is under notice as one zip.
+// handleDownloadAll sends all of the user's spaces with a pending eviction as one ZIP archive.
 func (p *Pages) handleDownloadAll(q *page.Request) error {
 	r, err := p.Status.Report(q.R.Context())
 	if err != nil {
@@ -100,7 +107,7 @@ func (p *Pages) handleDownloadAll(q *page.Request) error {
 	for _, s := range spacesPendingEviction(r, q.User.LoginName) {
 		parts = append(parts, filesui.ZipSpace{Space: s.Name, Folder: cmp.Or(s.PrivateTitleFor(q.User.LoginName), s.Name)})
 	}
-	if len(parts) == 0 { // the notice has ended since the page was shown
+	if len(parts) == 0 { // the notice period has ended since the page was shown
 		parts = []filesui.ZipSpace{{Space: q.User.LoginName, Folder: q.User.LoginName}}
 	}
 	return p.Files.SendSpacesAsZip(q, q.User.LoginName, parts)

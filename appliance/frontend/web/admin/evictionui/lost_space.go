@@ -12,15 +12,17 @@ import (
 	"redhen/raftnode"
 )
 
-// lostSpaceBody is the page of a space that no house has.
+// lostSpaceBody is the template data of the page for a space of which no house has a copy.
 type lostSpaceBody struct {
 	Heading, Cause, PagePath string
 	LastCopyEvicted          bool
-	// ResetBlocker is what must happen before it can begin anew; empty: nothing.
+	// ResetBlocker says what must happen before the space can be reset. It is empty if the space
+	// can be reset now.
 	ResetBlocker string
 }
 
-// findOwnSpace finds the space that the address names, for its owner alone.
+// findOwnSpace returns the status report and the space that the URL names. It returns
+// [space.ErrNotFound] unless the current user owns the space.
 func (p *Pages) findOwnSpace(q *page.Request) (status.Report, status.Space, error) {
 	r, err := p.Status.Report(q.R.Context())
 	s, _ := r.SpaceByName(q.R.PathValue("space"))
@@ -47,7 +49,8 @@ func (p *Pages) renderLostSpace(q *page.Request, blocker string) error {
 	return q.Render("lost-space", page.Page{Title: head, ActiveTab: "home", Body: lostSpaceBody{head, describeLossCause(q, s), lostSpacePath(s), s.LostToEviction, blocker}})
 }
 
-// describeResetBlocker says what keeps a lost space from beginning anew, as far as a report knows.
+// describeResetBlocker explains what prevents a lost space from being reset, as far as the status
+// report shows. It returns an empty string if nothing does.
 func describeResetBlocker(q *page.Request, r status.Report, s status.Space) string {
 	for _, f := range r.Faults {
 		if f.Code == status.CodeBoxOutdated {
@@ -76,7 +79,7 @@ func (p *Pages) handleResetSpace(q *page.Request) error {
 		return err
 	}
 	q.WaitUntilVisible(func(ctx context.Context) bool {
-		r, _ := p.Status.Report(ctx) // an empty one does not show it
+		r, _ := p.Status.Report(ctx) // on error, the empty report lacks the space
 		current, _ := r.SpaceByName(s.Name)
 		return current.Known
 	})

@@ -10,8 +10,8 @@ import (
 	"redhen/provision/seed"
 )
 
-// CardFlasher writes cards in a reader of this box, from the system that it runs;
-// flash.CardWriter does.
+// CardFlasher writes the system that this box runs to an SD card in one of the box's card readers.
+// [flash.CardWriter] implements it.
 type CardFlasher interface {
 	ListCards() []flash.Target
 	CheckTarget(path string, anyDisk bool) (flash.Target, error)
@@ -20,13 +20,13 @@ type CardFlasher interface {
 
 var _ CardFlasher = flash.CardWriter{}
 
-// flashState is one card that is written.
+// flashState is the state of the background job that flashes one SD card.
 type flashState struct{ GiftID, House, CardDescription string }
 
-// flashProgress is the part of the page that tells of it.
+// flashProgress is the template data of the page section that shows the progress of flashing.
 type flashProgress struct {
 	page.JobState[flashState]
-	ErrorText string // why it ended; empty when it is well
+	ErrorText string // why flashing failed; empty if it has not
 }
 
 func (p *Pages) currentFlashProgress(q *page.Request) (progress flashProgress, changed <-chan struct{}) {
@@ -37,7 +37,7 @@ func (p *Pages) currentFlashProgress(q *page.Request) (progress flashProgress, c
 	return progress, changed
 }
 
-// flashErrorCode names what went wrong with a card.
+// flashErrorCode returns the message key suffix for an error from flashing an SD card.
 func flashErrorCode(err error) string {
 	switch {
 	case errors.Is(err, context.Canceled):
@@ -50,8 +50,8 @@ func flashErrorCode(err error) string {
 	return "failed"
 }
 
-// handleStartFlash writes the card. Only what looks like a card is taken, and only once it was
-// said that what is on it may go.
+// handleStartFlash starts flashing an SD card for a gift. It accepts only a device that looks like
+// an SD card, and only after the user has confirmed that its contents may be erased.
 func (p *Pages) handleStartFlash(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() || p.Flasher == nil {
 		return q.RenderNotYourBox()

@@ -1,5 +1,6 @@
-// Package giftui is the pages by which a keeper makes a box for a friend, who only plugs
-// it in: settings for its card, and a gift card to print.
+// Package giftui serves the pages on which a keeper prepares a gift: a preconfigured box that a
+// friend only has to plug in. The pages provide the settings for the box's SD card and a gift card
+// to print.
 package giftui
 
 import (
@@ -23,12 +24,12 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Templates are the pages.
+// Templates holds the HTML templates of this package.
 //
 //go:embed templates
 var Templates embed.FS
 
-// GiftPreparer makes gifts; *circle.Circle does it.
+// GiftPreparer prepares gifts and lists the accounts of the circle. [circle.Circle] implements it.
 type GiftPreparer interface {
 	PrepareGift(circle.GiftOptions) (circle.PreparedGift, error)
 	Accounts() ([]circlestate.Account, error)
@@ -36,22 +37,23 @@ type GiftPreparer interface {
 
 var _ GiftPreparer = (*circle.Circle)(nil)
 
-// TicketLister has the tickets that this box made; *pair.Inviter is one.
+// TicketLister lists the tickets that this box has issued. A ticket lets a new box join the circle.
+// [pair.Inviter] implements the interface.
 type TicketLister interface {
 	Tickets() []pair.IssuedTicket
 }
 
-// Pages are the pages.
+// Pages serves the gift pages.
 type Pages struct {
 	Preparer      GiftPreparer
 	Tickets       TicketLister
-	Flasher       CardFlasher                   // nil: this box writes no cards
-	DescribeImage func(*i18n.Translator) string // which redhen the new box is to have; empty: any
+	Flasher       CardFlasher                   // nil if this box cannot flash SD cards
+	DescribeImage func(*i18n.Translator) string // describes the image that the new box needs; empty for any
 
 	flashJob page.Job[flashState]
 }
 
-// Routes lists what people who are logged in may open, and send.
+// Routes returns the handlers that require a logged-in user, keyed by route pattern.
 func (p *Pages) Routes() map[string]page.Handler {
 	return map[string]page.Handler{
 		"GET /invite/gift":                  p.handleGiftForm,
@@ -65,12 +67,13 @@ func (p *Pages) Routes() map[string]page.Handler {
 	}
 }
 
-// giftTTL is how long the settings can be fetched again: they hold a secret.
+// giftTTL is how long the settings of a gift can be downloaded. The time is limited because the
+// settings contain a secret.
 const giftTTL = time.Hour
 
-// giftFormBody is the page on which a gift is made.
+// giftFormBody is the template data of the page that creates a gift.
 type giftFormBody struct {
-	Open []pendingGift // gifts on their way
+	Open []pendingGift // gifts whose tickets are unused and still valid
 }
 
 type pendingGift struct{ TicketID, House, Expires string }
@@ -90,7 +93,7 @@ func (p *Pages) renderGiftForm(q *page.Request, f *page.Form) error {
 	return q.Render("gift", page.Page{Title: q.Translate("gift.title"), ActiveTab: "circle", Form: f, Body: body})
 }
 
-// giftPackage is a gift as it is handed on.
+// giftPackage is a prepared gift, with everything that the keeper hands over to the recipient.
 type giftPackage struct {
 	House, Recipient, ClaimCode, Expires, TicketID string
 	PreApproved                                    bool
@@ -98,7 +101,7 @@ type giftPackage struct {
 	Seed                                           seed.Seed
 }
 
-// handleCreateGift makes a gift, and leads to the page from which it is fetched.
+// handleCreateGift prepares a gift and redirects to its download page.
 func (p *Pages) handleCreateGift(q *page.Request) error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -140,7 +143,8 @@ func (p *Pages) handleCreateGift(q *page.Request) error {
 	return nil
 }
 
-// recipientLogin is a login name for a friend: what was written if it is one, else made of it.
+// recipientLogin returns a login name for the recipient. It uses the input if that is a valid login
+// name, and otherwise derives a name from the input.
 func recipientLogin(input string) string {
 	if login := account.NormalizeLoginName(input); account.CheckLoginName(login) == nil {
 		return login
@@ -148,7 +152,7 @@ func recipientLogin(input string) string {
 	return account.SuggestLoginName(input)
 }
 
-// buildGiftPackage makes the settings and the card of a gift.
+// buildGiftPackage renders the settings file and the printable gift card of a gift.
 func (p *Pages) buildGiftPackage(q *page.Request, opts circle.GiftOptions, prepared circle.PreparedGift) (giftPackage, error) {
 	card := giftcard.Card{
 		House: opts.Location.House, Circle: q.LocalBoxNames().Circle, Giver: p.giverName(q), ClaimCode: prepared.ClaimCode, Expires: prepared.Expires, PreApproved: opts.PreApproved,
@@ -164,7 +168,7 @@ func (p *Pages) buildGiftPackage(q *page.Request, opts circle.GiftOptions, prepa
 	}, err
 }
 
-// giverName is what friends call the person who makes the gift.
+// giverName returns the display name of the user who prepares the gift.
 func (p *Pages) giverName(q *page.Request) string {
 	accounts, err := p.Preparer.Accounts()
 	if err != nil {
@@ -180,7 +184,8 @@ func stringOrDefault(s, fallback string) string {
 	return s
 }
 
-// loadGift finds the gift that the address names; false for one that is not there any more.
+// loadGift returns the gift that the URL names. If the gift is no longer stored, it redirects to
+// the gift form and returns false.
 func loadGift(q *page.Request) (giftPackage, bool) {
 	g, ok := page.GetFlash[giftPackage](q.Flashes, q.User.Account, q.R.PathValue("id"))
 	if !ok {
@@ -189,15 +194,15 @@ func loadGift(q *page.Request) (giftPackage, bool) {
 	return g, ok
 }
 
-// giftDownloadBody is the page from which a gift is fetched.
+// giftDownloadBody is the template data of the page from which a gift is downloaded.
 type giftDownloadBody struct {
 	giftPackage
 	ID            string
-	ManifestError string // of the file for Imager
+	ManifestError string // error in the uploaded Raspberry Pi Imager manifest
 	RequiredImage string
 	SDCards       []flash.Target
 	Flash         flashProgress
-	SDCardError   string // of the card that was chosen
+	SDCardError   string // error concerning the selected SD card
 }
 
 func (p *Pages) handleGiftDownloadPage(q *page.Request) error { return p.renderGiftDownloadPage(q, "") }
@@ -210,7 +215,8 @@ func (p *Pages) renderGiftDownloadPage(q *page.Request, manifestErr string) erro
 	return q.Render("present", p.buildGiftDownloadPage(q, giftDownloadBody{giftPackage: g, ID: q.R.PathValue("id"), ManifestError: manifestErr}))
 }
 
-// buildGiftDownloadPage adds what this box can do for it.
+// buildGiftDownloadPage returns the download page of a gift. It adds the required image to b and,
+// if this box can flash SD cards, the available cards and the progress of flashing.
 func (p *Pages) buildGiftDownloadPage(q *page.Request, b giftDownloadBody) page.Page {
 	b.RequiredImage = p.DescribeImage(q.Translator)
 	if p.Flasher != nil && q.IsKeeperOfThisBox() {
@@ -224,7 +230,7 @@ func (p *Pages) buildGiftDownloadPage(q *page.Request, b giftDownloadBody) page.
 	return page.Page{Title: q.Translate("present.title", "house", b.House), ActiveTab: "circle", Body: b, AutoUpdates: b.Flash.Running}
 }
 
-// handleSettingsFile is the file for the card of the box.
+// handleSettingsFile sends the settings file for the SD card of the new box.
 func (p *Pages) handleSettingsFile(q *page.Request) error {
 	g, ok := loadGift(q)
 	if !ok {
@@ -234,7 +240,8 @@ func (p *Pages) handleSettingsFile(q *page.Request) error {
 	return nil
 }
 
-// handleGiftCard is the page to print. It brings its own look, and nothing else.
+// handleGiftCard sends the printable gift card. The page contains its own styles and loads no other
+// resources.
 func (p *Pages) handleGiftCard(q *page.Request) error {
 	g, ok := loadGift(q)
 	if !ok {
@@ -242,15 +249,15 @@ func (p *Pages) handleGiftCard(q *page.Request) error {
 	}
 	q.W.Header().Set("Content-Type", "text/html; charset=utf-8")
 	q.W.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'; sandbox allow-modals")
-	q.W.Write(g.GiftCardHTML) // the browser may have left
+	q.W.Write(g.GiftCardHTML) // fails only if the client has disconnected
 	return nil
 }
 
-// maxManifestSize bounds the file of a release for Raspberry Pi Imager, in bytes.
+// maxManifestSize is the maximum size of a release's Raspberry Pi Imager manifest, in bytes.
 const maxManifestSize = 64 << 10
 
-// handleImagerManifest writes the house into the file of a release by which Raspberry Pi Imager finds
-// the image.
+// handleImagerManifest adds the house name to an uploaded manifest and sends the result. The
+// manifest is the file of a release through which Raspberry Pi Imager finds the image.
 func (p *Pages) handleImagerManifest(q *page.Request) error {
 	g, ok := loadGift(q)
 	if !ok {
@@ -279,10 +286,10 @@ func (p *Pages) handleImagerManifest(q *page.Request) error {
 	return nil
 }
 
-// sendAttachment answers with a file to be kept.
+// sendAttachment responds with a file that the browser saves.
 func sendAttachment(q *page.Request, name string, content []byte) {
 	h := q.W.Header()
 	h.Set("Content-Type", "application/octet-stream")
 	h.Set("Content-Disposition", fmt.Sprintf("attachment; filename=%q", name))
-	q.W.Write(content) // the browser may have left
+	q.W.Write(content) // fails only if the client has disconnected
 }

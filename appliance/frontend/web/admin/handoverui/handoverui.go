@@ -1,5 +1,6 @@
-// Package handoverui is the pages on which a box gets another keeper: who keeps what, handing a box
-// on, inheriting one, and a keeper's way back to their word after a new password.
+// Package handoverui serves the pages that transfer a box to another keeper. They list who keeps
+// which box, and let a keeper hand over a box or a user inherit one. They also let a keeper get a
+// new signing key after a password reset (a rekey).
 package handoverui
 
 import (
@@ -13,25 +14,27 @@ import (
 	"redhen/provision/ident"
 )
 
-// Templates are the pages.
+// Templates holds the HTML templates of this package.
 //
 //go:embed templates
 var Templates embed.FS
 
-// PresenceCodeChecker knows the code that the box shows, and slows down guessing it.
+// PresenceCodeChecker checks the code that the box displays, which proves that a user is at the
+// box. It throttles guessing.
 type PresenceCodeChecker interface {
 	Check(from netip.Addr, code string) error
 }
 
-// Pages are the pages.
+// Pages serves the handover pages.
 type Pages struct {
 	Handover    *handover.Manager
 	CodeChecker PresenceCodeChecker
-	// CodeInTerminal: this box is a program on somebody's computer, where a command shows the code.
+	// CodeInTerminal is true if this box runs as a program on someone's computer, where a command
+	// prints the presence code.
 	CodeInTerminal bool
 }
 
-// Routes lists what people who are logged in may open, and send.
+// Routes returns the handlers that require a logged-in user, keyed by route pattern.
 func (p *Pages) Routes() map[string]page.Handler {
 	return map[string]page.Handler{
 		"GET /keepers":          p.handleKeeperList,
@@ -47,14 +50,16 @@ func (p *Pages) Routes() map[string]page.Handler {
 	}
 }
 
-// formRenderer answers with a page and its form.
+// formRenderer responds with a page that contains the given form.
 type formRenderer func(*page.Request, *page.Form) error
 
+// withEmptyForm returns a handler that calls fn with an empty form.
 func withEmptyForm(fn formRenderer) page.Handler {
 	return func(q *page.Request) error { return fn(q, q.NewForm()) }
 }
 
-// withSubmittedForm has fn decide on a form that was sent, with who keeps what now.
+// withSubmittedForm returns a handler that calls fn with the submitted form and the current
+// handover state. The handler limits how long fn waits for the circle to commit.
 func (p *Pages) withSubmittedForm(fn func(*page.Request, *page.Form, handover.State) error) page.Handler {
 	return page.WithCommitTimeout(func(q *page.Request) error {
 		f, err := q.ParseForm()
@@ -69,7 +74,8 @@ func (p *Pages) withSubmittedForm(fn func(*page.Request, *page.Form, handover.St
 	})
 }
 
-// renderFormError shows a form with what was in the way.
+// renderFormError shows the form again with an explanation of err. It returns err if the error
+// cannot be shown in the form.
 func renderFormError(q *page.Request, f *page.Form, err error, fn formRenderer) error {
 	if refusal, ok := errors.AsType[*handover.RefusedError](err); ok {
 		f.Error = refusal.Translate(q.Translator)
@@ -78,14 +84,14 @@ func renderFormError(q *page.Request, f *page.Form, err error, fn formRenderer) 
 	return q.RenderFormError(f, err, func(f *page.Form) error { return fn(q, f) }, "code", "password")
 }
 
-// ActionCard is something that a person has to do or to know, for their first page.
+// ActionCard is a message on a user's home page about something that the user must do or know.
 type ActionCard struct{ Key, Head, Text, Path, Button string }
 
-// ActionCards lists those of whoever looks.
+// ActionCards returns the handover cards for the current user.
 func (p *Pages) ActionCards(q *page.Request) (list []ActionCard) {
 	s, err := p.Handover.State()
 	if err != nil {
-		return nil // the page says that the circle is not known
+		return nil // the page itself reports that the circle state is unavailable
 	}
 	me := q.User.Account
 	k, isKeeper := s.FindKeeper(me)
@@ -114,16 +120,16 @@ func transferCard(q *page.Request, m handover.PendingTransfer) ActionCard {
 		c.Button = q.Translate("deed.answer")
 	}
 	if !m.Due.IsZero() {
-		c.Key += " waits" // news to whoever has read the question
+		c.Key += " waits" // a new key shows the card again to those who saw the request
 	}
 	return c
 }
 
 func transferPath(m handover.PendingTransfer) string { return "/keepers/matter?which=" + m.ID }
 
-// keeperListBody is who keeps what.
+// keeperListBody is the template data of the page that lists who keeps which boxes.
 type keeperListBody struct {
-	OutdatedBoxesText string // whose boxes must be updated first
+	OutdatedBoxesText string // says whose boxes must be updated first
 	ActionCards       []ActionCard
 	Keepers           []keeperRow
 }
@@ -165,14 +171,15 @@ func newKeeperRow(q *page.Request, k handover.Keeper) keeperRow {
 			row.Links = append(row.Links, actionLink{"/keepers/hand" + box, q.Translate("torch.hand")})
 		case row.IsCurrentUser:
 			row.Links = append(row.Links, actionLink{"/keepers/hand" + box, q.Translate("torch.hand.title", "box", b.Name)})
-		case row.Links == nil: // an heir gets all
+		case row.Links == nil: // one link is enough, because an heir inherits all boxes
 			row.Links = []actionLink{{"/keepers/inherit" + box, q.Translate("torch.inherit")}}
 		}
 	}
 	return row
 }
 
-// requestedBox finds the box that the address or the form names; without a name, the one that answers.
+// requestedBox returns the box that the URL or the form names. If neither names a box, it returns
+// this box.
 func requestedBox(q *page.Request, s handover.State) (handover.Box, bool) {
 	if id := q.R.FormValue("box"); id != "" {
 		return s.FindBox(ident.BoxID(id))
@@ -180,10 +187,10 @@ func requestedBox(q *page.Request, s handover.State) (handover.Box, bool) {
 	return s.FindBox(q.BoxID)
 }
 
-// signingBlocker is what stands in the place of a form that its reader cannot sign.
+// signingBlocker is shown in place of a form that the current user cannot sign.
 type signingBlocker struct {
-	BlockedReason string // empty: they can
-	NeedsRekey    bool   // the way is to get their word back
+	BlockedReason string // empty if the user can sign
+	NeedsRekey    bool   // the remedy is to get a new signing key
 }
 
 func (p *Pages) findSigningBlocker(q *page.Request, s handover.State, kind handover.TransferKind) signingBlocker {

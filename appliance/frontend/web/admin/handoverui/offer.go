@@ -8,12 +8,12 @@ import (
 	"redhen/provision/ident"
 )
 
-// offerBody asks a keeper to whom a box goes.
+// offerBody is the template data of the page on which a keeper chooses the next keeper of a box.
 type offerBody struct {
 	signingBlocker
 	Box         handover.Box
 	BoxLocation string
-	IsLastBox   bool // they keep no other
+	IsLastBox   bool // the user keeps no other box
 	Candidates  []handover.User
 }
 
@@ -40,6 +40,7 @@ func (p *Pages) renderOfferForm(q *page.Request, f *page.Form) error {
 	return q.Render("keepers-hand", page.Page{Title: q.Translate("torch.hand"), ActiveTab: "me", Form: f, Body: body})
 }
 
+// handleOfferBox offers a box to the user who was selected in the form.
 func (p *Pages) handleOfferBox(q *page.Request, f *page.Form, s handover.State) error {
 	i := slices.IndexFunc(s.Users, func(p handover.User) bool { return p.Login == f.Get("taker") })
 	if i < 0 {
@@ -55,13 +56,13 @@ func (p *Pages) handleOfferBox(q *page.Request, f *page.Form, s handover.State) 
 	return nil
 }
 
-// inheritBody asks somebody whether they are the heir of a keeper.
+// inheritBody is the template data of the page on which a user claims to be the heir of a keeper.
 type inheritBody struct {
 	signingBlocker
 	Box                  handover.Box
 	BoxLocations         string
-	OtherKeepers         string // the keepers who are asked; empty: there are none
-	TwoSignaturesSuffice bool   // two of them are enough
+	OtherKeepers         string // the keepers who are asked to confirm; empty if there are none
+	TwoSignaturesSuffice bool   // confirmation by two of those keepers is enough
 }
 
 func (p *Pages) renderInheritForm(q *page.Request, f *page.Form) error {

@@ -8,21 +8,21 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// rekeyBody tells a keeper how their word comes back.
+// rekeyBody is the template data of the page that tells a keeper how to get a new signing key.
 type rekeyBody struct {
-	NextStep           string // the one thing to do
-	ConfirmationText   string // who confirms it afterwards
+	NextStep           string // what the keeper must do next
+	ConfirmationText   string // says who confirms the request afterwards
 	Login              string
-	ShowForm           bool   // it can be done here
-	NeedsCode          bool   // with the code of the box
-	CodeInTerminal     bool   // which a command shows
-	NeedsPasswordReset bool   // the way is a password that is set at the box
-	AlternativeHeading string // heads that way where it is only another one
-	PendingTransferID  string // what waits
+	ShowForm           bool   // the request can be made at this box
+	NeedsCode          bool   // the request needs the box's presence code
+	CodeInTerminal     bool   // a command prints the presence code
+	NeedsPasswordReset bool   // the keeper must reset the password at the box
+	AlternativeHeading string // heading for the password reset, if that is only an alternative
+	PendingTransferID  string // ID of the pending rekey request, if any
 	HasOtherKeepers    bool   // the circle has other keepers
 }
 
-// describeNextRekeyStep is the one thing that a keeper has to do for their word.
+// describeNextRekeyStep says what a keeper must do next to get a new signing key.
 func describeNextRekeyStep(q *page.Request, s handover.State, k handover.Keeper) string {
 	w := k.KeyStatus
 	own := slices.DeleteFunc(slices.Clone(k.Boxes), func(b handover.Box) bool { return b.UnclaimedGift })
@@ -46,6 +46,7 @@ func describeNextRekeyStep(q *page.Request, s handover.State, k handover.Keeper)
 	return q.Translate("torch.next.code")
 }
 
+// isKeeperOfThisBox reports whether the current user is the keeper of this box.
 func isKeeperOfThisBox(q *page.Request, s handover.State) bool {
 	here, ok := s.FindBox(q.BoxID)
 	return ok && here.Keeper.ID == q.User.Account

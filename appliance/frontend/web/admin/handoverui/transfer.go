@@ -5,12 +5,13 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// transferBody is a change of keeper that waits, with what its reader can do about it.
+// transferBody is the template data of the page for a pending transfer, including the actions that
+// the current user can take.
 type transferBody struct {
 	signingBlocker
 	ID, Heading, ProgressText, SignedBy string
-	Warnings                            []string // what to know before signing
-	SignLabel, CancelLabel              string   // the buttons; empty: not for this reader
+	Warnings                            []string // what the user should know before signing
+	SignLabel, CancelLabel              string   // empty if the user does not get that button
 }
 
 func (p *Pages) renderTransfer(q *page.Request, f *page.Form) error {
@@ -38,7 +39,8 @@ func (p *Pages) renderTransfer(q *page.Request, f *page.Form) error {
 	return q.Render("keepers-matter", page.Page{Title: q.Translate("torch.title"), ActiveTab: "circle", Form: f, Body: body, ExtraStylesheet: "keepers.css"})
 }
 
-// signingPrompt is what somebody should know before they sign, and the button by which they do.
+// signingPrompt returns what the current user should know before signing a transfer, and the label
+// of the button that signs it.
 func signingPrompt(q *page.Request, m handover.PendingTransfer) (warnings []string, signLabel string) {
 	args := []any{"from", m.From.Name, "to", m.To.Name, "helper", m.Helper.Name}
 	switch {
@@ -82,7 +84,7 @@ func (p *Pages) handleSignTransfer(q *page.Request, f *page.Form, s handover.Sta
 
 func (p *Pages) handleCancelTransfer(q *page.Request, f *page.Form, s handover.State) error {
 	if _, ok := s.FindTransfer(f.Get("which")); !ok {
-		return p.renderTransfer(q, f) // it may have come to pass
+		return p.renderTransfer(q, f) // the transfer may have completed in the meantime
 	}
 	if err := p.Handover.Cancel(q.R.Context(), q.User.Account, f.Get("which")); err != nil {
 		return renderFormError(q, f, err, p.renderTransfer)

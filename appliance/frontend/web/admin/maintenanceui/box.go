@@ -20,33 +20,33 @@ import (
 	"redhen/raftnode/maintenance/scrub"
 )
 
-// maintenanceBody is the page by which a keeper looks after a box.
+// maintenanceBody is the template data of the page on which a keeper maintains a box.
 type maintenanceBody struct {
 	page.BoxNames
-	FailedForm          string // which form has something wrong, by what it is about
-	CorruptJournalsText string // what became of damaged notes; empty: there is none
+	FailedForm          string // topic of the form that has an error
+	CorruptJournalsText string // describes the corrupt journals; empty if there are none
 	Scrub               scrubProgress
-	Release             string         // that runs; empty: this box does not update itself
-	UpdateFileName      string         // the name of update files for this kind of box
-	ReleasePinned       bool           // it takes nothing from friends
-	PostponedUntil      string         // until when it takes nothing from friends; empty: it does
-	OutdatedBoxFaults   []status.Fault // the boxes that keep the circle from what is new
+	Release             string         // the running release; empty if this box does not update itself
+	UpdateFileName      string         // name of the update file for this kind of box
+	ReleasePinned       bool           // the box does not install updates from other boxes
+	PostponedUntil      string         // date until which updates are postponed; empty if they are not
+	OutdatedBoxFaults   []status.Fault // the boxes that keep the circle from using new features
 	PublicDHT           status.DiscoveryStatus
-	CircleKey           string // of the circle, for a rented relay
-	RentedRelays        string // the relays that are used, a line for each
+	CircleKey           string // the circle's key, which a rented relay must allow
+	RentedRelays        string // the rented relays in use, one per line
 	DiskMove            diskMoveProgress
-	Retiring            bool   // it is leaving
-	IsOnlyBox           bool   // in its circle: nobody would have what it has
-	RetireWarning       string // whose files one house alone would keep without it
+	Retiring            bool   // the box is leaving the circle
+	IsOnlyBox           bool   // no other box would have this box's files
+	RetireWarning       string // says whose files only one house would have without this box
 	NearbyBoxes         []status.BoxFacts
 }
 
-// scrubProgress is the part of the page that tells of reading everything again.
+// scrubProgress is the template data of the page section about scrubbing.
 type scrubProgress struct {
 	page.JobState[scrub.Status]
-	LastResult string // what came of the last round; empty: there was none
+	LastResult string // result of the last scrub; empty if there was none
 	Percent    int
-	ErrorText  string // why it ended
+	ErrorText  string // why the scrub failed
 }
 
 func (p *Pages) handleMaintenancePage(q *page.Request) error {
@@ -96,7 +96,8 @@ func (p *Pages) renderMaintenancePage(q *page.Request, f *page.Form, failedForm 
 	return q.Render("care", page.Page{Title: q.Translate("care.title"), ActiveTab: "me", Form: f, Body: body, AutoUpdates: body.Scrub.Running || body.DiskMove.Running})
 }
 
-// scrubProgress tells how far the reading is.
+// currentScrubProgress returns the progress of the scrub, and a channel that is closed at its next
+// change.
 func (p *Pages) currentScrubProgress(q *page.Request) (progress scrubProgress, changed <-chan struct{}) {
 	progress.JobState, changed = p.scrubJob.Snapshot()
 	progress.Percent = int(100 * min(progress.Progress.CurrentPass.BytesRead, progress.Progress.TotalBytes) / max(progress.Progress.TotalBytes, 1))
@@ -110,7 +111,8 @@ func (p *Pages) currentScrubProgress(q *page.Request) (progress scrubProgress, c
 	return progress, changed
 }
 
-// handleDiscardCorruptJournals removes the damaged notes of what no other house has yet.
+// handleDiscardCorruptJournals deletes the corrupt journals, which hold writes that no other house
+// has yet.
 func (p *Pages) handleDiscardCorruptJournals(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()
@@ -122,7 +124,7 @@ func (p *Pages) handleDiscardCorruptJournals(q *page.Request) error {
 	return nil
 }
 
-// handleStartScrub has the box read everything again that it keeps.
+// handleStartScrub starts a scrub, which reads and verifies all data that the box stores.
 func (p *Pages) handleStartScrub(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()
@@ -149,7 +151,7 @@ func (p *Pages) handleLiveScrub(q *page.Request) error {
 	})
 }
 
-// handleSetPublicDHT switches the help of strangers.
+// handleSetPublicDHT enables or disables the use of public DHT peers.
 func (p *Pages) handleSetPublicDHT(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()
@@ -169,7 +171,8 @@ func (p *Pages) handleSetPublicDHT(q *page.Request) error {
 	return nil
 }
 
-// handleSetRentedRelays has the circle reached through the relays that were typed: what the relay printed will do.
+// handleSetRentedRelays sets the rented relays through which the circle is reachable. The user may
+// paste the whole command that the relay printed.
 func (p *Pages) handleSetRentedRelays(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()
@@ -181,7 +184,7 @@ func (p *Pages) handleSetRentedRelays(q *page.Request) error {
 	var relays []addrbook.RentedRelay
 	for word := range strings.FieldsSeq(f.Get("relays")) {
 		if !strings.Contains(word, "@") {
-			continue // of the command that it is a part of
+			continue // another word of the pasted command
 		}
 		r, err := addrbook.ParseRentedRelay(word)
 		if err != nil || len(relays) == addrbook.MaxRentedRelays {
@@ -213,7 +216,8 @@ func formatRentedRelays(relays []addrbook.RentedRelay) string {
 	return strings.Join(lines, "\n")
 }
 
-// handleConfirmOtherHouse notes that a box which is near stands in another house all the same.
+// handleConfirmOtherHouse records that a box which appears to be in this house is actually in
+// another one.
 func (p *Pages) handleConfirmOtherHouse(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()
@@ -243,10 +247,10 @@ func (p *Pages) handleConfirmOtherHouse(q *page.Request) error {
 	return nil
 }
 
-// updateTimeout is how long an update may take to arrive and be written.
+// updateTimeout limits the time to receive an update and write it.
 const updateTimeout = 30 * time.Minute
 
-// handleUploadUpdate takes an update: the box restarts when it is in its place.
+// handleUploadUpdate installs an uploaded update. The box restarts once the update is in place.
 func (p *Pages) handleUploadUpdate(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() || p.Updater == nil {
 		return q.RenderNotYourBox()
@@ -265,13 +269,14 @@ func (p *Pages) handleUploadUpdate(q *page.Request) error {
 	release, err := p.Updater.Install(ctx, part)
 	if err != nil {
 		q.Logger.Warn("update refused", "err", err)
-		io.Copy(io.Discard, q.R.Body) // a browser that still sends may lose the answer (RFC 9112, 9.6)
+		io.Copy(io.Discard, q.R.Body) // a browser that is still sending may lose the response (RFC 9112, 9.6)
 		return rerender(update.DescribeError(q.Translator, err))
 	}
 	return p.renderUpdateInstalled(q, release)
 }
 
-// handleFetchUpdate takes an update from an address, also when the phone that said so sleeps meanwhile.
+// handleFetchUpdate downloads and installs an update from a URL. It continues if the client
+// disconnects, for example because the phone goes to sleep.
 func (p *Pages) handleFetchUpdate(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() || p.Updater == nil {
 		return q.RenderNotYourBox()
@@ -294,10 +299,11 @@ func (p *Pages) handleFetchUpdate(q *page.Request) error {
 	return p.renderUpdateInstalled(q, release)
 }
 
-// postponeDuration is for how long a page puts updates off.
+// postponeDuration is how long the "later" choice postpones updates.
 const postponeDuration = 7 * 24 * time.Hour
 
-// handleSetUpdatePolicy has the box take what friends have, put it off, or stay as it is.
+// handleSetUpdatePolicy sets whether the box installs the releases that other boxes have, postpones
+// them, or stays on its current release.
 func (p *Pages) handleSetUpdatePolicy(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() || p.Updater == nil {
 		return q.RenderNotYourBox()
@@ -327,7 +333,7 @@ func (p *Pages) handleSetUpdatePolicy(q *page.Request) error {
 	return nil
 }
 
-// updateFilePart returns the first file of an upload.
+// updateFilePart returns the first file in the "update" field of a multipart request.
 func updateFilePart(q *page.Request) (*multipart.Part, error) {
 	q.R.Body = http.MaxBytesReader(q.W, q.R.Body, update.MaxFileSize+page.MaxFormBytes)
 	mr, err := q.R.MultipartReader()
@@ -345,19 +351,19 @@ func updateFilePart(q *page.Request) (*multipart.Part, error) {
 	}
 }
 
-// retireState is how far a box is that leaves.
+// retireState is the state of the background job that retires the box.
 type retireState struct {
 	circle.RetireProgress
-	HasProgress bool // it has said so once
+	HasProgress bool // the job has reported progress at least once
 }
 
-// retireBody is the page of a box that leaves, or has left.
+// retireBody is the template data of the page of a box that is leaving its circle or has left.
 type retireBody struct {
 	page.JobState[retireState]
 	Box       string
-	ErrorText string // why it stays
+	ErrorText string // why the box could not retire
 
-	Form      *page.Form // to use the box anew
+	Form      *page.Form // the factory reset form
 	NeedsCode bool
 }
 
@@ -373,7 +379,8 @@ func (p *Pages) currentRetireBody(q *page.Request) (b retireBody, changed <-chan
 	return b, changed
 }
 
-// handleRetirePage is open to all once the box has left: it knows nobody any more.
+// handleRetirePage shows the progress of retiring. Once the box has left, the page needs no login,
+// because the box no longer has any accounts.
 func (p *Pages) handleRetirePage(q *page.Request) error {
 	if p.Retirer.HasRetired() {
 		return p.renderRetiredPage(q, q.NewForm())
@@ -403,7 +410,8 @@ func (p *Pages) handleLiveRetire(q *page.Request) error {
 	})
 }
 
-// handleStartRetire has the box leave, once its name was typed and the password is the keeper's.
+// handleStartRetire starts retiring the box. The user must be the box's keeper and must confirm by
+// typing the box's name.
 func (p *Pages) handleStartRetire(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()
@@ -429,7 +437,7 @@ func (p *Pages) handleStartRetire(q *page.Request) error {
 	return nil
 }
 
-// handleCancelRetire has the box stay after all.
+// handleCancelRetire cancels retiring, so that the box stays in the circle.
 func (p *Pages) handleCancelRetire(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()

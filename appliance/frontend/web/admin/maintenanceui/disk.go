@@ -10,11 +10,11 @@ import (
 	"redhen/images/disk/flash"
 )
 
-// diskMoveProgress is the part of the page that tells of a disk to which the data is to move.
+// diskMoveProgress is the template data of the page section about moving the data to another disk.
 type diskMoveProgress struct {
 	page.JobState[string]
 	AvailableDisks []datadisk.Candidate
-	ErrorText      string // why it ended
+	ErrorText      string // why the move failed
 }
 
 func (p *Pages) currentDiskMoveProgress(q *page.Request) (progress diskMoveProgress, changed <-chan struct{}) {
@@ -33,7 +33,8 @@ func (p *Pages) currentDiskMoveProgress(q *page.Request) (progress diskMoveProgr
 	return progress, changed
 }
 
-// handleStartDiskMove erases the disk whose name was typed, and has the box move there.
+// handleStartDiskMove erases the disk whose name the user typed, and makes the box move its data
+// there.
 func (p *Pages) handleStartDiskMove(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() || p.Disks == nil {
 		return q.RenderNotYourBox()
@@ -52,7 +53,7 @@ func (p *Pages) handleStartDiskMove(q *page.Request) error {
 		f.AddError("disk-name", "disk.name")
 		return rerender(f)
 	case 1:
-	default: // one may have a box's files, and the other nothing
+	default: // ambiguous: one disk may hold a box's files and the other nothing
 		f.AddError("disk-name", "disk.alike")
 		return rerender(f)
 	}

@@ -9,7 +9,7 @@ import (
 	"redhen/appliance/health/status"
 )
 
-// drillState is a fire drill that is under way, or has ended.
+// drillState is the state of a running or finished drill.
 type drillState struct {
 	House  string
 	Stage  string
@@ -17,7 +17,8 @@ type drillState struct {
 	Report *drill.Report
 }
 
-// StepIndex is how far it is: 0 asking, 1 silent, 2 back.
+// StepIndex returns the step that the drill has reached: 0 while the house is being asked, 1 while
+// it is offline, and 2 when it is back.
 func (d drillState) StepIndex() int {
 	switch {
 	case d.Report != nil || d.Stage == drill.StageRecovered:
@@ -28,20 +29,20 @@ func (d drillState) StepIndex() int {
 	return 0
 }
 
-// drillBody is the page of the fire drills.
+// drillBody is the template data of the drill page.
 type drillBody struct {
-	CandidateHouses  []string // that may play dead: all but this one
+	CandidateHouses  []string // houses that can simulate an outage: all but this one
 	LastDrill        *drillSummary
-	IsBoxKeeper      bool // the person keeps the box that answers
+	IsBoxKeeper      bool // the user is the keeper of this box
 	ConsentsToDrills bool
 	Box              string
 	Progress         drillProgress
 }
 
-// drillProgress is the part that is kept up to date.
+// drillProgress is the template data of the section of the drill page that is updated live.
 type drillProgress struct {
 	page.JobState[drillState]
-	ResultText string // what came of it
+	ResultText string // the outcome of the drill
 	Passed     bool
 }
 
@@ -69,7 +70,7 @@ func (p *Pages) renderDrillPage(q *page.Request, f *page.Form) error {
 	return q.Render("drill", page.Page{Title: q.Translate("drill.title"), ActiveTab: "circle", Form: f, Body: body, AutoUpdates: body.Progress.Running})
 }
 
-// drillCandidates names the other houses, those in reach first.
+// drillCandidates returns the names of all other houses, with the online ones first.
 func drillCandidates(r status.Report) (names []string) {
 	var offline []string
 	for _, h := range r.Houses {
@@ -84,7 +85,8 @@ func drillCandidates(r status.Report) (names []string) {
 	return append(names, offline...)
 }
 
-// drillProgress tells how far the drill is, and what came of it.
+// currentDrillProgress returns the progress or outcome of the drill, and a channel that is closed
+// at its next change.
 func (p *Pages) currentDrillProgress(q *page.Request) (progress drillProgress, changed <-chan struct{}) {
 	progress.JobState, changed = p.drillJob.Snapshot()
 	switch {
@@ -97,7 +99,7 @@ func (p *Pages) currentDrillProgress(q *page.Request) (progress drillProgress, c
 	return progress, changed
 }
 
-// handleStartDrill has a house play dead.
+// handleStartDrill starts a drill in which the selected house simulates an outage.
 func (p *Pages) handleStartDrill(q *page.Request) error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -136,7 +138,7 @@ func (p *Pages) handleLiveDrill(q *page.Request) error {
 	})
 }
 
-// handleSetDrillConsent has this box take part in drills, or not.
+// handleSetDrillConsent sets whether this box takes part in drills.
 func (p *Pages) handleSetDrillConsent(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()
@@ -156,7 +158,8 @@ func (p *Pages) handleSetDrillConsent(q *page.Request) error {
 	return nil
 }
 
-// lastScrubResult is what came of the last round of reading everything again.
+// lastScrubResult returns the result of this box's last scrub from the status report, or nil if
+// there is none.
 func lastScrubResult(r status.Report, q *page.Request) (c *status.ScrubResult) {
 	for _, h := range r.Houses {
 		for _, b := range h.Boxes {

@@ -7,7 +7,8 @@ import (
 	"redhen/appliance/health/status"
 )
 
-// Whoever asks for a fire drill is offered a house that can take part before one that is dark.
+// TestDrillCandidates_OnlineHousesFirst checks that the drill form offers houses that can take part
+// before houses that are offline.
 func TestDrillCandidates_OnlineHousesFirst(t *testing.T) {
 	r := status.Report{Houses: []status.House{
 		{Name: "Dark", Connection: status.Connection{Kind: status.ConnOffline}},

@@ -7,14 +7,15 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// renderRetiredPage is the page of a box that has left its circle.
+// renderRetiredPage renders the page of a box that has left its circle.
 func (p *Pages) renderRetiredPage(q *page.Request, f *page.Form) error {
 	b := retireBody{Box: q.LocalBoxNames().Box, Form: f, NeedsCode: p.ClaimGuard.NeedsCode(q.ClientAddr())}
 	return q.Render("retire", page.Page{Title: q.Translate("retire.title"), ActiveTab: "me", Body: b})
 }
 
-// handleFactoryReset has the box be as after its first start. At one that has left, whoever could
-// claim a fresh box may say so; at one that is alone in its circle, its keeper.
+// handleFactoryReset returns the box to its state after the first boot. If the box has left its
+// circle, anyone who could claim a new box may reset it. If it is the only box of its circle, only
+// its keeper may.
 func (p *Pages) handleFactoryReset(q *page.Request) error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -29,7 +30,8 @@ func (p *Pages) handleFactoryReset(q *page.Request) error {
 	return p.FactoryReset(q)
 }
 
-// resetOnlyBox is handleFactoryReset at a box with files that nobody else has.
+// resetOnlyBox handles a factory reset of a box whose files no other box has. The keeper must
+// confirm with the box's name and their password.
 func (p *Pages) resetOnlyBox(q *page.Request, f *page.Form) error {
 	if q.User.Account == "" {
 		q.RedirectToLogin()
@@ -52,7 +54,8 @@ func (p *Pages) resetOnlyBox(q *page.Request, f *page.Form) error {
 	return p.FactoryReset(q)
 }
 
-// FactoryReset has the box begin anew, for somebody who has shown that they may.
+// FactoryReset resets the box and responds with a confirmation page. The caller must have checked
+// that the user is authorized.
 func (p *Pages) FactoryReset(q *page.Request) error {
 	if err := p.Resetter.FactoryReset(); err != nil {
 		return err
@@ -61,7 +64,8 @@ func (p *Pages) FactoryReset(q *page.Request) error {
 		Title: q.Translate("anew.done"), Text: q.Translate("anew.done.text"), Link: urlAfterReset(q.R.Host), LinkText: q.Translate("anew.done.link")}})
 }
 
-// urlAfterReset is where the pages are once the box has no name of its own any more.
+// urlAfterReset returns the URL at which the box serves its pages once it no longer has a host name
+// of its own.
 func urlAfterReset(hostport string) string {
 	if _, err := netip.ParseAddr(page.NormalizeHost(hostport)); err == nil || page.NormalizeHost(hostport) == "localhost" {
 		return "/"

@@ -1,5 +1,7 @@
-// Package maintenanceui is the pages by which people look after a circle and their box: fire
-// drills, reading everything again, updates, the help of strangers, leaving for good.
+// Package maintenanceui serves the pages on which keepers maintain the circle and their box. The
+// pages cover drills (a house simulates an outage), scrubs (the box reads and verifies all its
+// data), updates, data disks, public DHT peers and relays, retiring (the box leaves the circle),
+// and factory reset.
 package maintenanceui
 
 import (
@@ -24,93 +26,102 @@ import (
 	"redhen/raftnode/maintenance/scrub"
 )
 
-// Templates are the pages.
+// Templates holds the HTML templates of this package.
 //
 //go:embed templates
 var Templates embed.FS
 
-// DrillRunner are the fire drills of the circle; *drill.Runner is one.
+// DrillRunner runs the drills of the circle. [drill.Runner] implements it.
 type DrillRunner interface {
 	Run(ctx context.Context, house, keeper, password string, report func(drill.Progress)) (drill.Report, error)
 	LastReport() (drill.Report, bool)
 	SetConsent(ctx context.Context, consents bool) error
 }
 
-// Scrubber looks after what the box keeps; *raftnode.Node is one.
+// Scrubber verifies the data that the box stores and manages its corrupt journals. [raftnode.Node]
+// implements it.
 type Scrubber interface {
-	// Scrub reads everything again.
+	// Scrub reads and verifies all data of the box.
 	Scrub(ctx context.Context, report func(scrub.Status)) (scrub.PassStats, error)
-	// QuarantinedJournals lists the damaged notes of what no other house has yet; DiscardQuarantinedJournals removes them.
+	// QuarantinedJournals lists the corrupt journals, which hold writes that no other house has
+	// yet.
 	QuarantinedJournals() []raftnode.QuarantinedJournal
+	// DiscardQuarantinedJournals deletes the corrupt journals.
 	DiscardQuarantinedJournals() error
 }
 
-// Retirer takes this box out of its circle; *circle.Circle does it.
+// Retirer takes this box out of its circle. [circle.Circle] implements it.
 type Retirer interface {
 	Retire(ctx context.Context, report func(circle.RetireProgress)) error
 	CancelRetire(ctx context.Context) error
-	// HasRetired reports whether it has left, Alone whether it is the only box of its circle.
+	// HasRetired reports whether the box has left its circle.
 	HasRetired() bool
+	// IsOnlyMember reports whether this is the only box of its circle.
 	IsOnlyMember() bool
 }
 
-// FactoryResetter makes a fresh box of one that left its circle, or is alone in it: the box begins
-// again and has nothing any more. Any other stays as it is, with an error.
+// FactoryResetter erases a box that has left its circle or is the only box in it. The box then
+// starts again without any data. For any other box, the reset returns an error and changes nothing.
 type FactoryResetter interface {
 	FactoryReset() error
 }
 
-// ClaimGuard guards a fresh box, as in web.
+// ClaimGuard decides who may claim a new box, like the interface in package web.
 type ClaimGuard interface {
 	NeedsCode(from netip.Addr) bool
 	Check(from netip.Addr, code string) error
 }
 
-// Authenticator know whether a password is right; *account.Authenticator does it.
+// Authenticator checks a user's password. [account.Authenticator] implements it.
 type Authenticator interface {
 	Login(ctx context.Context, name, password string) (token string, s account.Session, err error)
 }
 
-// NearbyBoxLister are boxes that seem to stand in this house.
+// NearbyBoxLister finds boxes that appear to be in the same house as this box.
 type NearbyBoxLister interface {
-	// UnconfirmedNeighbours lists those for which nobody has answered, by ID and name.
+	// UnconfirmedNeighbours returns the IDs and names of the nearby boxes for which no keeper has
+	// answered the question yet.
 	UnconfirmedNeighbours(ctx context.Context) ([]status.BoxFacts, error)
 }
 
-// BoxSettingsStore notes what the keeper of this box decides; *circle.Circle does it.
+// BoxSettingsStore reads and changes the settings that the keeper has chosen for this box.
+// [circle.Circle] implements it.
 type BoxSettingsStore interface {
 	BoxSettings() (circlestate.BoxSettings, error)
 	UpdateBoxSettings(ctx context.Context, by ident.AccountID, change func(*circlestate.BoxSettings)) error
 }
 
-// Updater installs signed systems; *update.Updater does it. The box restarts by itself
-// after an update.
+// Updater installs signed system updates. The box restarts automatically after an update.
+// [update.Updater] implements the interface.
 type Updater interface {
 	Running() layout.ReleaseInfo
 	OnTrial() (bool, error)
 	Install(ctx context.Context, r io.Reader) (layout.ReleaseInfo, error)
 	InstallFromURL(ctx context.Context, address string) (layout.ReleaseInfo, error)
-	// Postpone has the box take nothing from friends until then; Postponed says until when.
+	// Postpone stops the box from installing updates from other boxes until the given time.
 	Postpone(until time.Time) error
+	// PostponedUntil returns the time until which updates are postponed.
 	PostponedUntil() time.Time
 }
 
-// DataDiskSelector are the disks that could keep the data of this box. Once one is chosen, which
-// takes minutes, the box restarts by itself and moves there.
+// DataDiskSelector lists and selects the disks that could store the data of this box. Selecting a
+// disk takes minutes. The box then restarts automatically and moves its data to the disk.
 type DataDiskSelector interface {
 	Candidates() []datadisk.Candidate
 	FormatAndAssign(ctx context.Context, device, typed string) (datadisk.Candidate, error)
 }
 
-// ExternalPeerConfig is the switch for the help of others than the circle's boxes.
+// ExternalPeerConfig configures the use of peers outside the circle: public DHT peers and rented
+// relays.
 type ExternalPeerConfig interface {
 	SetPublicDHTEnabled(on bool) error
-	// RentedRelays are the relays that the keeper named; Rent names others in their place.
+	// RentedRelays returns the relays that the keeper has configured.
 	RentedRelays() []addrbook.RentedRelay
+	// SetRentedRelays replaces the configured relays.
 	SetRentedRelays(relays []addrbook.RentedRelay) error
 }
 
-// StatusReporter say how the circle is; *status.Monitor does.
+// StatusReporter reports the status of the circle. [status.Monitor] implements it.
 type StatusReporter interface {
 	Report(ctx context.Context) (status.Report, error)
 }
@@ -121,13 +132,13 @@ var (
 	_ Retirer     = (*circle.Circle)(nil)
 )
 
-// Pages are the pages.
+// Pages serves the maintenance pages.
 type Pages struct {
 	Drills        DrillRunner
 	Scrubber      Scrubber
 	Retirer       Retirer
-	Updater       Updater          // nil: the box takes no updates
-	Disks         DataDiskSelector // nil: the box keeps its data where its computer does
+	Updater       Updater          // nil if the box does not install updates
+	Disks         DataDiskSelector // nil if the host computer decides where the data is stored
 	ExternalPeers ExternalPeerConfig
 	NearbyBoxes   NearbyBoxLister
 	BoxSettings   BoxSettingsStore
@@ -142,12 +153,12 @@ type Pages struct {
 	drillJob    page.Job[drillState]
 	scrubJob    page.Job[scrub.Status]
 	retireJob   page.Job[retireState]
-	diskMoveJob page.Job[string] // the disk, in words
+	diskMoveJob page.Job[string] // the state is the name of the disk
 
-	pendingRelease atomic.Pointer[layout.ReleaseInfo] // the release for which the box is about to restart; nil: none
+	pendingRelease atomic.Pointer[layout.ReleaseInfo] // the release that the box is about to boot, or nil
 }
 
-// Routes lists what people who are logged in may open, and send.
+// Routes returns the handlers that require a logged-in user, keyed by route pattern.
 func (p *Pages) Routes() map[string]page.Handler {
 	return map[string]page.Handler{
 		"GET /circle/drill":          p.handleDrillPage,
@@ -174,12 +185,13 @@ func (p *Pages) Routes() map[string]page.Handler {
 	}
 }
 
-// PublicRoutes lists what anybody may open: a box that has left knows nobody any more.
+// PublicRoutes returns the handlers that need no login. A box that has left its circle has no
+// accounts to log in with.
 func (p *Pages) PublicRoutes() map[string]page.Handler {
 	return map[string]page.Handler{"GET /box/retire": p.handleRetirePage, "POST /box/anew": p.handleFactoryReset}
 }
 
-// handleRecordRestore takes the keeper's word that this box was restored from an old copy.
+// handleRecordRestore records the keeper's statement that this box was restored from an old copy.
 func (p *Pages) handleRecordRestore(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()

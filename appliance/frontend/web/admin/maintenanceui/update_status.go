@@ -7,14 +7,15 @@ import (
 	"redhen/images/layout"
 )
 
-// updateStatusBody is what has become of an update so far.
+// updateStatusBody is the template data of the page that shows the status of an installed update.
 type updateStatusBody struct {
-	Number        uint64 // of its release
+	Number        uint64 // number of the update's release
 	Heading, Text string
-	Finished      bool // the box stays as it is now
+	Finished      bool // the update has been confirmed or rolled back
 }
 
-// renderUpdateInstalled says that the box restarts, on a page that stays open through that and tells how it went.
+// renderUpdateInstalled responds with a page that announces the restart. The page stays open during
+// the restart and then shows whether the update succeeded.
 func (p *Pages) renderUpdateInstalled(q *page.Request, release layout.ReleaseInfo) error {
 	p.pendingRelease.Store(&release)
 	body, err := p.updateStatus(q, release.Number)
@@ -24,12 +25,13 @@ func (p *Pages) renderUpdateInstalled(q *page.Request, release layout.ReleaseInf
 	return q.Render("trial", page.Page{Title: q.Translate("update.title"), ActiveTab: "me", Body: body})
 }
 
-// handleLiveUpdateStatus is asked by the page of the release before this one, too.
+// handleLiveUpdateStatus serves live updates of the update status. The page rendered by the
+// previous release also requests this route.
 func (p *Pages) handleLiveUpdateStatus(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() || p.Updater == nil {
 		return q.RenderNotYourBox()
 	}
-	number, _ := strconv.ParseUint(q.R.FormValue("number"), 10, 64) // without one: of what runs
+	number, _ := strconv.ParseUint(q.R.FormValue("number"), 10, 64) // without a number, report on the running release
 	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
 		body, err := p.updateStatus(q, number)
 		if err != nil {
@@ -40,7 +42,8 @@ func (p *Pages) handleLiveUpdateStatus(q *page.Request) error {
 	})
 }
 
-// updateStatus tells of the release of a number, which was installed here.
+// updateStatus returns the status of the release with the given number, which was installed on this
+// box.
 func (p *Pages) updateStatus(q *page.Request, number uint64) (updateStatusBody, error) {
 	running, next := p.Updater.Running(), p.pendingRelease.Load()
 	onTrial, err := p.Updater.OnTrial()

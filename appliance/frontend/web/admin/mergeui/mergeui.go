@@ -1,5 +1,5 @@
-// Package mergeui is the pages by which two circles become one: what would happen, the words of all keepers,
-// and how far it is.
+// Package mergeui serves the pages that merge two circles into one. The pages preview the effects,
+// collect the consent of all keepers, and show the progress.
 package mergeui
 
 import (
@@ -15,19 +15,20 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Templates are the pages.
+// Templates holds the HTML templates of this package.
 //
 //go:embed templates
 var Templates embed.FS
 
-// MergeCoordinator makes one circle of two; *marriage.Registry does, and says what its methods do.
+// MergeCoordinator merges two circles. [circlemerge.Coordinator] implements it and documents its
+// methods.
 type MergeCoordinator interface {
 	JoiningCircleActions
 	TargetCircleActions
 	MergeStatusReporter
 }
 
-// JoiningCircleActions is what the keepers of the circle that comes decide.
+// JoiningCircleActions holds the actions of the keepers of the circle that joins the other one.
 type JoiningCircleActions interface {
 	Preview(ctx context.Context, ticketText string) (circlestate.MergePreview, error)
 	Propose(ctx context.Context, ticketText, keeper, password string) error
@@ -35,13 +36,13 @@ type JoiningCircleActions interface {
 	Cancel(ctx context.Context, keeper ident.AccountID) error
 }
 
-// TargetCircleActions is what a keeper of the other one does.
+// TargetCircleActions holds the actions of a keeper of the circle that is being joined.
 type TargetCircleActions interface {
 	Applicants() []circlemerge.Applicant
 	DecideApplicant(box ident.BoxID, approve bool) error
 }
 
-// MergeStatusReporter says how it stands.
+// MergeStatusReporter reports and describes the status of a merge.
 type MergeStatusReporter interface {
 	Status() circlemerge.Status
 	DescribePreview(w *i18n.Translator, o circlestate.MergePreview, reader ident.AccountID) (circlemerge.PreviewText, error)
@@ -52,16 +53,16 @@ type MergeStatusReporter interface {
 
 var _ MergeCoordinator = (*circlemerge.Coordinator)(nil)
 
-// Pages are the pages.
+// Pages serves the circle merge pages.
 type Pages struct{ Coordinator MergeCoordinator }
 
-// The pages of the circle that comes.
+// These are the URL paths of the pages of the joining circle.
 const (
 	mergeFormPath     = "/circle/join"
 	mergeProgressPath = "/circle/joining"
 )
 
-// Routes lists what people who are logged in may open, and send.
+// Routes returns the handlers that require a logged-in user, keyed by route pattern.
 func (p *Pages) Routes() map[string]page.Handler {
 	return map[string]page.Handler{
 		"GET " + mergeFormPath:               requireKeeper(p.handleMergeForm),
@@ -75,6 +76,7 @@ func (p *Pages) Routes() map[string]page.Handler {
 	}
 }
 
+// requireKeeper wraps fn so that only keepers can call it.
 func requireKeeper(fn page.Handler) page.Handler {
 	return func(q *page.Request) error {
 		if !q.IsKeeper() {
@@ -84,7 +86,8 @@ func requireKeeper(fn page.Handler) page.Handler {
 	}
 }
 
-// renderFormError is Request.Blamed, which does not know a hitch.
+// renderFormError is like [page.Request.RenderFormError], but also explains a
+// [circlemerge.RefusedError].
 func renderFormError(q *page.Request, f *page.Form, err error, show func(*page.Form) error, fields ...string) error {
 	if h, ok := errors.AsType[*circlemerge.RefusedError](err); ok {
 		f.Error = h.Translate(q.Translator)
@@ -105,7 +108,7 @@ func renderMergeForm(q *page.Request, f *page.Form) error {
 	return q.Render("marry", page.Page{Title: q.Translate("marry.title"), ActiveTab: "circle", Form: f, Body: q.LocalBoxNames()})
 }
 
-// handlePreview shows what would happen.
+// handlePreview shows what the merge would change.
 func (p *Pages) handlePreview(q *page.Request) error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -139,21 +142,21 @@ func (p *Pages) handleProposeMerge(q *page.Request) error {
 		return p.renderPreview(q, f)
 	}
 	err = p.Coordinator.Propose(q.R.Context(), f.Get("ticket"), q.User.LoginName, f.Get("password"))
-	if h, ok := errors.AsType[*circlemerge.RefusedError](err); err == nil || ok && h.Reason == circlemerge.ReasonAlreadyPending { // the form was sent twice
+	if h, ok := errors.AsType[*circlemerge.RefusedError](err); err == nil || ok && h.Reason == circlemerge.ReasonAlreadyPending { // the form was submitted twice
 		q.Redirect(mergeProgressPath)
 		return nil
 	}
 	return renderFormError(q, f, err, func(f *page.Form) error { return p.renderPreview(q, f) }, "password")
 }
 
-// Applicant is a circle that asks to come, as the template "suitor" shows it.
+// Applicant is a circle that asks to join this one. It is the data of the template "suitor".
 type Applicant struct {
 	pair.AuthenticatedBox
 	Heading string
 	Lines   []string
 }
 
-// Applicants returns those that wait; none without a Registry.
+// Applicants returns the circles that are waiting for an answer. It returns nil if r is nil.
 func Applicants(q *page.Request, r MergeCoordinator) (list []Applicant) {
 	if r == nil {
 		return nil
@@ -165,7 +168,8 @@ func Applicants(q *page.Request, r MergeCoordinator) (list []Applicant) {
 	return list
 }
 
-// handleDecideApplicant is the yes or no of a keeper of the circle that stays.
+// handleDecideApplicant approves or rejects an applicant on behalf of a keeper of the circle that
+// is being joined.
 func (p *Pages) handleDecideApplicant(q *page.Request) error {
 	f, err := q.ParseForm()
 	if err != nil {

@@ -13,12 +13,13 @@ import (
 	"redhen/provision/roster"
 )
 
-// mergeProgressBody is how far the circle is on its way into another, for one of its people.
+// mergeProgressBody is the template data of the page that shows a user of the joining circle how
+// far the merge has progressed.
 type mergeProgressBody struct {
 	Heading           string
 	StatusLines       []string
-	VerificationWords []pair.VerificationWord // to compare; nil when that is over, or another box talks
-	LiveURL           string                  // keeps those up to date
+	VerificationWords []pair.VerificationWord // nil once compared, or if another box handles the request
+	LiveURL           string                  // URL for live updates of the fields above
 	Preview           *circlemerge.PreviewText
 	TargetCircleName  string
 	TargetCircleID    ident.CircleID
@@ -26,6 +27,8 @@ type mergeProgressBody struct {
 	NeedsConsent, CanCancel, Merged, Cancelled bool
 }
 
+// needsConsentFrom reports whether the merge is waiting for the consent of the given user as a
+// keeper.
 func needsConsentFrom(s circlemerge.Status, user ident.AccountID) bool {
 	return slices.ContainsFunc(s.AwaitingConsent, func(b roster.Box) bool { return b.Keeper == user })
 }
@@ -45,7 +48,8 @@ func (p *Pages) buildProgressBody(q *page.Request) (mergeProgressBody, circlemer
 	return b, s
 }
 
-// layoutKey tells pages apart that differ in more than what is kept up to date.
+// layoutKey returns a value that changes when the page differs in more than its live section, so
+// that the whole page must be reloaded.
 func (b mergeProgressBody) layoutKey() string {
 	return fmt.Sprint(b.NeedsConsent, b.CanCancel, b.Merged, b.Cancelled, b.Heading == "")
 }
@@ -57,7 +61,7 @@ func (p *Pages) handleProgressPage(q *page.Request) error {
 func (p *Pages) renderProgressPage(q *page.Request, f *page.Form) error {
 	b, s := p.buildProgressBody(q)
 	if b.Heading == "" {
-		if l, ok := p.Coordinator.RecentLoginChange(q.User.Account); ok { // at a box that was here before
+		if l, ok := p.Coordinator.RecentLoginChange(q.User.Account); ok { // this box was already in the target circle
 			q.RedirectFlash("/me", page.Flash{Text: q.Translate("marry.yours.text", "was", l.OldName, "now", l.NewName)})
 			return nil
 		}
@@ -69,7 +73,7 @@ func (p *Pages) renderProgressPage(q *page.Request, f *page.Form) error {
 		if err != nil {
 			return err
 		}
-		b.Preview, previewText.OtherApprovers = &previewText, "" // the lines say it
+		b.Preview, previewText.OtherApprovers = &previewText, "" // the status lines already say this
 	}
 	return q.Render("marry-joining", page.Page{Title: q.Translate("marry.title"), ActiveTab: "circle", Form: f, Body: b, AutoUpdates: !b.NeedsConsent && !b.Merged && !b.Cancelled})
 }
@@ -114,10 +118,10 @@ func (p *Pages) handleCancelMerge(q *page.Request) error {
 	return nil
 }
 
-// ActionCard is a note for somebody's first page, with one button.
+// ActionCard is a message on a user's home page, with one button.
 type ActionCard struct{ Key, Head, Text, Path, Button string }
 
-// ActionCards returns what whoever looks has to decide, or to know.
+// ActionCards returns the cards for what the current user must decide or know about a circle merge.
 func (p *Pages) ActionCards(q *page.Request) (list []ActionCard) {
 	viewLabel := q.Translate("home.waiting.link")
 	if q.IsKeeper() {
@@ -139,6 +143,7 @@ func (p *Pages) ActionCards(q *page.Request) (list []ActionCard) {
 	return append(list, postMergeCards(q, p.Coordinator.NoticeFor(q.User.Account))...)
 }
 
+// postMergeCards returns the cards that tell a user about the effects of a completed merge.
 func postMergeCards(q *page.Request, n circlemerge.UserNotice) (list []ActionCard) {
 	for _, o := range n.LoginConflicts {
 		names := []any{"was", o.OldName, "now", o.NewName, "theirs", o.Circle}

@@ -1,4 +1,5 @@
-// Package quotaui is the page on which a keeper says how much room each person has at their box.
+// Package quotaui serves the page on which a keeper sets the storage quota of each user on their
+// box.
 package quotaui
 
 import (
@@ -13,24 +14,25 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Templates are the pages.
+// Templates holds the HTML templates of this package.
 //
 //go:embed templates
 var Templates embed.FS
 
-// QuotaStore knows the people, and notes what the keeper of this box decides; *circle.Circle does it.
+// QuotaStore lists the accounts of the circle, and reads and changes the keeper's settings for this
+// box. [circle.Circle] implements it.
 type QuotaStore interface {
 	Accounts() ([]circlestate.Account, error)
 	BoxSettings() (circlestate.BoxSettings, error)
 	UpdateBoxSettings(ctx context.Context, by ident.AccountID, change func(*circlestate.BoxSettings)) error
 }
 
-// StatusReporter say how the circle is; *status.Monitor does.
+// StatusReporter reports the status of the circle. [status.Monitor] implements it.
 type StatusReporter interface {
 	Report(ctx context.Context) (status.Report, error)
 }
 
-// Pages are the pages.
+// Pages serves the quota page.
 type Pages struct {
 	Circle QuotaStore
 	Status StatusReporter
@@ -38,7 +40,7 @@ type Pages struct {
 
 const quotaPagePath = "/box/room"
 
-// Routes lists what people who are logged in may open, and send.
+// Routes returns the handlers that require a logged-in user, keyed by route pattern.
 func (p *Pages) Routes() map[string]page.Handler {
 	return map[string]page.Handler{
 		"GET " + quotaPagePath:  func(q *page.Request) error { return p.renderQuotaPage(q, q.NewForm()) },
@@ -46,16 +48,18 @@ func (p *Pages) Routes() map[string]page.Handler {
 	}
 }
 
+// quotaBody is the template data of the quota page.
 type quotaBody struct {
 	page.BoxNames
-	UnavailableReason string // why nothing can be set yet
+	UnavailableReason string // why quotas cannot be set yet
 	Users             []userQuotaRow
 }
 
+// userQuotaRow is the row of one user on the quota page.
 type userQuotaRow struct {
 	FieldName, Name string
 	UsedSpace       string
-	QuotaGB         string // in gigabytes, empty for no bound
+	QuotaGB         string // empty if unlimited
 }
 
 func quotaFieldName(user ident.AccountID) string { return "room-" + string(user) }
@@ -114,7 +118,8 @@ func (p *Pages) handleSaveQuotas(q *page.Request) error {
 	return nil
 }
 
-// parseQuotas returns the figures of a form, and notes there those that are none.
+// parseQuotas returns the quotas in a form, in bytes. It adds a form error for each value that is
+// not a valid quota.
 func parseQuotas(f *page.Form, accounts []circlestate.Account, keeper ident.AccountID) map[ident.AccountID]int64 {
 	quotas := map[ident.AccountID]int64{}
 	for _, a := range accounts {

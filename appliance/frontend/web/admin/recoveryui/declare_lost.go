@@ -11,24 +11,27 @@ import (
 	"redhen/provision/text/translit"
 )
 
-// declareLostBody asks whether a box is gone for good.
+// declareLostBody is the template data of the page on which a keeper declares a box permanently
+// lost.
 type declareLostBody struct {
 	status.RemovalPreview
-	LostBoxID             string   // the box, as it is asked for: a new one may have the name of one that left
-	SignaturesNeeded      int      // keepers of other boxes who must say so
-	ReplacementCandidates []string // boxes that may take its place
-	TheftConsequences     string   // what is so if it was stolen
-	IsFormerMember        bool     // it has left: all that can be said is that it was stolen
-	// CanSplitOff: it can still go its own way, which blames nobody.
+	LostBoxID             string   // not the name, which a new box may share with a former one
+	SignaturesNeeded      int      // number of keepers of other boxes who must sign
+	ReplacementCandidates []string // boxes that can replace the lost one
+	TheftConsequences     string   // the consequences if the box was stolen
+	IsFormerMember        bool     // the box has left, so it can only be declared stolen
+	// CanSplitOff is true if the box can still leave through a circle split, which blames no one.
 	CanSplitOff bool
-	// PetitionText is what other keepers said already; empty: nobody did.
+	// PetitionText describes what other keepers have already signed. It is empty if no one has
+	// signed.
 	PetitionText string
-	// SignersText is who signs. Can: whoever looks does; Lacks: they would, with their word.
+	// SignersText says who has to sign.
 	SignersText         string
 	CanSign, NeedsRekey bool
 }
 
-// buildDeclareLostBody finds the box that the address names; false when it never was a member, or is this one.
+// buildDeclareLostBody returns the template data for the box that the request names. The result ok
+// is false if the box was never a member of the circle, or if it is this box.
 func (p *Pages) buildDeclareLostBody(q *page.Request) (body declareLostBody, r status.Report, ok bool, err error) {
 	box := q.R.FormValue("box")
 	found, err := p.Losses.PreviewLoss(box, false)
@@ -36,7 +39,7 @@ func (p *Pages) buildDeclareLostBody(q *page.Request) (body declareLostBody, r s
 		found, err = p.Losses.PreviewLoss(box, true)
 	}
 	if err != nil || found.Box.ID == q.BoxID {
-		return body, r, false, nil // there is no such box: the list of boxes says it better
+		return body, r, false, nil // no such box; the caller redirects to the list of boxes
 	}
 	if r, err = p.Status.Report(q.R.Context()); err != nil {
 		return body, r, false, err
@@ -64,7 +67,8 @@ func (p *Pages) buildDeclareLostBody(q *page.Request) (body declareLostBody, r s
 	return body, r, true, nil
 }
 
-// findPetition is what keepers said of a box while others still must.
+// findPetition returns the pending petition to remove a box, which some keepers have signed and
+// others still must.
 func findPetition(r status.Report, box ident.BoxID) (status.Petition, bool) {
 	i := slices.IndexFunc(r.Petitions, func(p status.Petition) bool { return p.ID == box })
 	if i < 0 {
@@ -73,12 +77,13 @@ func findPetition(r status.Report, box ident.BoxID) (status.Petition, bool) {
 	return r.Petitions[i], true
 }
 
-// handleDeclareLostPage begins with what others said already: only the same words come together.
+// handleDeclareLostPage shows the form, filled in with what other keepers have already signed.
+// Signatures count together only if they are for the same statement.
 func (p *Pages) handleDeclareLostPage(q *page.Request) error {
 	f := q.NewForm()
 	body, r, ok, err := p.buildDeclareLostBody(q)
 	if err != nil || !ok {
-		return p.renderDeclareLost(q, f) // it says so
+		return p.renderDeclareLost(q, f) // renderDeclareLost handles both cases
 	}
 	if pet, pending := findPetition(r, ident.BoxID(body.LostBoxID)); pending {
 		f.Values["replacement"] = pet.Replacement
@@ -101,13 +106,13 @@ func (p *Pages) renderDeclareLost(q *page.Request, f *page.Form) error {
 		q.Redirect("/circle")
 		return nil
 	case isPartitioned(r) && !body.Reachable && !body.IsFormerMember && q.R.Method == "GET":
-		q.Redirect("/circle/takeover") // too few are left to take the word of a keeper
+		q.Redirect("/circle/takeover") // too few houses are online to commit a keeper's signature
 		return nil
 	}
 	return q.Render("gone", page.Page{Title: q.Translate("gone.title"), ActiveTab: "circle", Form: f, Body: body})
 }
 
-// handleDeclareLost takes a keeper's word that a box is lost for good.
+// handleDeclareLost records a keeper's signature that a box is permanently lost.
 func (p *Pages) handleDeclareLost(q *page.Request) error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -124,7 +129,7 @@ func (p *Pages) handleDeclareLost(q *page.Request) error {
 	if !translit.NamesMatch(f.Get("confirm"), body.House) {
 		return q.RenderFormError(f, circle.ErrWrongConfirmation, rerender, "confirm")
 	}
-	stolen := body.IsFormerMember || f.Get("fate") == "stolen" // else it burnt or broke
+	stolen := body.IsFormerMember || f.Get("fate") == "stolen" // otherwise the box burned or broke
 	remaining, err := p.signRemoval(q, f, body.LostBoxID, stolen)
 	if err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
@@ -140,7 +145,8 @@ func (p *Pages) handleDeclareLost(q *page.Request) error {
 	return nil
 }
 
-// signRemoval has the circle hear what became of the box.
+// signRemoval submits the keeper's signature that the box was stolen, replaced or lost. It returns
+// the number of signatures that are still needed.
 func (p *Pages) signRemoval(q *page.Request, f *page.Form, box string, stolen bool) (remaining int, err error) {
 	ctx, by, password, replacement := q.R.Context(), q.User.LoginName, f.Get("password"), f.Get("replacement")
 	switch {

@@ -6,15 +6,17 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// forkBody asks which of two sides that each went on alone goes on for both.
+// forkBody is the template data of the page that resolves a fork. Two sides of the circle each
+// continued alone, and a keeper chooses the side that continues for both.
 type forkBody struct {
 	page.BoxNames
 	Since       string
-	ChosenHouse string // a house of the side that was picked; empty: nobody picked yet
+	ChosenHouse string // a house of the chosen side; empty if none is chosen yet
 	Sides       []forkSide
 }
 
-// forkSide is the houses that went on together. Which is how the form names it: one of them.
+// forkSide is a group of houses that continued together. FormValue is one of those houses, and
+// identifies the side in the form.
 type forkSide struct {
 	FormValue, Houses string
 	IsLocal, Selected bool
@@ -22,8 +24,8 @@ type forkSide struct {
 
 func (p *Pages) handleForkPage(q *page.Request) error { return p.renderForkPage(q, q.NewForm()) }
 
-// renderForkPage is for everybody: a keeper of the other side may well look at this box, and
-// only the password tells who has a say.
+// renderForkPage renders the fork page for any user. A keeper of the other side may be using this
+// box, and only the password shows who is entitled to choose.
 func (p *Pages) renderForkPage(q *page.Request, f *page.Form) error {
 	fork := p.Rejoin.Fork()
 	if fork == nil {
@@ -39,7 +41,7 @@ func (p *Pages) renderForkPage(q *page.Request, f *page.Form) error {
 	return q.Render("sides", page.Page{Title: q.Translate("sides.title"), ActiveTab: "circle", Form: f, Body: body})
 }
 
-// handleChooseSide takes a keeper's word for one side, with their password.
+// handleChooseSide records a keeper's signed choice of one side. It requires the keeper's password.
 func (p *Pages) handleChooseSide(q *page.Request) error {
 	f, err := q.ParseForm()
 	if err != nil {

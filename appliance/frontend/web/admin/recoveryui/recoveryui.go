@@ -1,5 +1,7 @@
-// Package recoveryui is the pages about boxes and houses that are lost for good, and about
-// those that come back: gone, replaced, given up when too few are left, home again.
+// Package recoveryui serves the pages about boxes and houses that are permanently lost, and about
+// those that come back. Keepers use the pages to declare a box lost or stolen, to replace it, and
+// to let a removed box rejoin. If too few houses are left for a majority, a keeper can start a
+// takeover, in which the circle continues without the lost houses.
 package recoveryui
 
 import (
@@ -16,46 +18,52 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Templates are the pages.
+// Templates holds the HTML templates of this package.
 //
 //go:embed templates
 var Templates embed.FS
 
-// LossManager take boxes out of the circle that are gone for good, by a keeper's word and
-// password; *circle.Circle does it.
+// LossManager removes permanently lost boxes from the circle. Each removal is signed by a keeper,
+// who supplies their password. [circle.Circle] implements the interface.
 type LossManager interface {
-	// PreviewLoss finds a box, and how many keepers must say that it is gone.
+	// PreviewLoss looks up a box and the number of keepers who must sign that it is lost.
 	PreviewLoss(box string, stolen bool) (circle.LossPreview, error)
-	// Gone, Replace and Stolen return how many more keepers must say so.
+	// DeclareLost signs that a box is lost, and returns the number of signatures that are still
+	// needed.
 	DeclareLost(ctx context.Context, box, keeper, password string) (remaining int, err error)
+	// ReplaceBox is like [LossManager.DeclareLost], and names the box that replaces the lost one.
 	ReplaceBox(ctx context.Context, old, replacement, keeper, password string) (remaining int, err error)
-	// DeclareStolen is either, for a box in wrong hands; replacement may be empty.
+	// DeclareStolen is like [LossManager.ReplaceBox] for a box that is in the wrong hands. The
+	// replacement may be empty.
 	DeclareStolen(ctx context.Context, box, replacement, keeper, password string) (remaining int, err error)
-	// TakeOver has the circle go on from this box without houses.
+	// TakeOver makes the circle continue from this box without the given houses.
 	TakeOver(ctx context.Context, houses []string, keeper, password string) error
-	// SubstituteSigners returns who signs that for the keeper of this box, if that one has lost their word.
+	// SubstituteSigners returns who signs a takeover in place of the keeper of this box, if that
+	// keeper has lost their signing key.
 	SubstituteSigners() (s circle.Signers, needed bool)
-	// Exposures, CredentialsAtRisk and Review are about what a stolen box made or knew.
+	// ExposedCredentials and the next two methods deal with the credentials that a stolen box
+	// created or knew.
 	ExposedCredentials() []circle.ExposedCredential
 	CredentialsAtRisk(ident.AccountID, roster.Box) circle.CredentialRisk
 	ReviewExposedCredentials(ctx context.Context, keeper, password string, decisions []circlestate.ReviewCredential) error
-	// KeeperKey opens a keeper's key, with which they sign.
+	// KeeperKey unlocks the key with which a keeper signs.
 	KeeperKey(ctx context.Context, keeper, password string) (ident.Key, error)
 }
 
-// RejoinManager are the boxes that were given up and ask to come home, and a side that went on
-// without this one; *home.Home has them.
+// RejoinManager handles removed boxes that ask to rejoin the circle, and forks in which another
+// side continued without this one. [rejoin.Manager] implements it.
 type RejoinManager interface {
 	PendingRequests() []rejoin.Request
 	Approve(ctx context.Context, box ident.BoxID) error
 	Reject(box ident.BoxID) error
-	// Fork tells whether two sides each went on alone, nil when they did not; Keep has a
-	// keeper pick the one that goes on for both, by a house of it.
+	// Fork returns the fork if two sides of the circle each continued alone, and nil otherwise.
 	Fork() *rejoin.Fork
+	// ChooseSide records a keeper's choice of the side that continues for both. The side is
+	// identified by one of its houses.
 	ChooseSide(house string, key ident.Key) error
 }
 
-// StatusReporter say what is known of a box; *status.Monitor does.
+// StatusReporter reports what is known about the boxes. [status.Monitor] implements it.
 type StatusReporter interface {
 	Report(ctx context.Context) (status.Report, error)
 }
@@ -65,14 +73,14 @@ var (
 	_ RejoinManager = (*rejoin.Manager)(nil)
 )
 
-// Pages are the pages.
+// Pages serves the recovery pages.
 type Pages struct {
 	Losses LossManager
 	Rejoin RejoinManager
 	Status StatusReporter
 }
 
-// Routes lists what people who are logged in may open, and send.
+// Routes returns the handlers that require a logged-in user, keyed by route pattern.
 func (p *Pages) Routes() map[string]page.Handler {
 	return map[string]page.Handler{
 		"GET /circle/gone":        p.handleDeclareLostPage,
@@ -89,7 +97,7 @@ func (p *Pages) Routes() map[string]page.Handler {
 	}
 }
 
-// isPartitioned reports whether too few houses are in reach for the circle to decide anything.
+// isPartitioned reports whether too few houses are reachable for the circle to commit anything.
 func isPartitioned(r status.Report) bool {
 	for _, s := range r.Spaces {
 		if s.Name == "" {
@@ -99,7 +107,7 @@ func isPartitioned(r status.Report) bool {
 	return false
 }
 
-// handleRejoinRequestsPage lists the boxes that ask to come home.
+// handleRejoinRequestsPage lists the boxes that ask to rejoin the circle.
 func (p *Pages) handleRejoinRequestsPage(q *page.Request) error {
 	if !q.IsKeeper() {
 		return q.RenderKeepersOnly()
@@ -107,7 +115,7 @@ func (p *Pages) handleRejoinRequestsPage(q *page.Request) error {
 	return q.Render("returns", page.Page{Title: q.Translate("returns.title"), ActiveTab: "circle", Body: p.Rejoin.PendingRequests(), AutoUpdates: true})
 }
 
-// handleDecideRejoin lets a box come home, or does not.
+// handleDecideRejoin approves or rejects a box's request to rejoin.
 func (p *Pages) handleDecideRejoin(q *page.Request) error {
 	if !q.IsKeeper() {
 		return q.RenderKeepersOnly()

@@ -7,15 +7,15 @@ import (
 	"redhen/provision/roster"
 )
 
-// replacementBody tells whoever lost their box how to get a new one.
+// replacementBody is the template data of the page that tells a user how to replace their lost box.
 type replacementBody struct {
-	LostBoxLocation    string   // the box that was lost; empty: there is none
-	StillMember        bool     // the circle still counts on it
-	HelpingKeepers     []string // who can help
-	HelpingKeepersText string   // the same in words
+	LostBoxLocation    string   // the lost box and its house; empty if there is none
+	StillMember        bool     // the lost box is still an active member of the circle
+	HelpingKeepers     []string // the keepers who can help
+	HelpingKeepersText string   // the same names as a translated list
 }
 
-// handleReplacementPage says how a new box takes the place of one that is lost.
+// handleReplacementPage explains how to replace a lost box with a new one.
 func (p *Pages) handleReplacementPage(q *page.Request) error {
 	r, body := q.Circle.Roster(), replacementBody{}
 	for _, b := range r.Boxes() {

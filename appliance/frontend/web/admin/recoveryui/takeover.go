@@ -15,25 +15,26 @@ import (
 // takeoverTimeout is how long a page waits for a takeover, which reads the whole log.
 const takeoverTimeout = 30 * time.Second
 
-// takeoverBody asks which houses are lost for good.
+// takeoverBody is the template data of the page that asks which houses are permanently lost.
 type takeoverBody struct {
 	page.BoxNames
 	OfflineHouses     []offlineHouse
-	SignsAsSubstitute bool // whoever looks signs for the keeper of this box
+	SignsAsSubstitute bool // the user signs in place of this box's keeper
 }
 
-// offlineHouse is a house that is not in reach, with the field for its name.
+// offlineHouse is an unreachable house, with the form field in which the user types its name to
+// confirm the loss.
 type offlineHouse struct {
 	status.RemovalPreview
-	FieldName string // the name of the field
-	TypedName string // what was typed
+	FieldName string
+	TypedName string // what the user typed
 }
 
 func (p *Pages) handleTakeoverPage(q *page.Request) error {
 	return p.renderTakeoverPage(q, q.NewForm())
 }
 
-// listOfflineHouses are the houses that are not in reach, with what was typed for each.
+// listOfflineHouses returns the unreachable houses, with what the user typed for each.
 func (p *Pages) listOfflineHouses(q *page.Request, f *page.Form) (list []offlineHouse, err error) {
 	r, err := p.Status.Report(q.R.Context())
 	if err != nil {
@@ -47,7 +48,8 @@ func (p *Pages) listOfflineHouses(q *page.Request, f *page.Form) (list []offline
 	return list, nil
 }
 
-// canTakeOver reports whether whoever looks can sign a takeover here, or else tells who can.
+// canTakeOver reports whether the current user can sign a takeover at this box. If not, the
+// returned message says who can.
 func (p *Pages) canTakeOver(q *page.Request) (referral page.Message, ok bool) {
 	referral = page.Message{Title: q.Translate("takeover.ask"), Text: q.Translate("takeover.ask.text", "house", q.LocalBoxNames().House), Link: "/circle", LinkText: q.Translate("back.circle")}
 	substitutes, needed := p.Losses.SubstituteSigners()
@@ -77,7 +79,7 @@ func (p *Pages) renderTakeoverPage(q *page.Request, f *page.Form) error {
 	return q.Render("takeover", page.Page{Title: q.Translate("takeover.title"), ActiveTab: "circle", Form: f, Body: takeoverBody{q.LocalBoxNames(), offline, !q.IsKeeperOfThisBox()}})
 }
 
-// handleTakeover goes on without the houses whose names were typed.
+// handleTakeover makes the circle continue without the houses whose names the user typed.
 func (p *Pages) handleTakeover(q *page.Request) error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -117,7 +119,7 @@ func (p *Pages) handleTakeover(q *page.Request) error {
 	if err := p.Losses.TakeOver(ctx, houses, q.User.LoginName, f.Get("password")); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
-	q.WaitUntilVisible(func(ctx context.Context) bool { // people's files go on a moment after the circle itself
+	q.WaitUntilVisible(func(ctx context.Context) bool { // the users' spaces recover a moment after the circle state
 		r, err := p.Status.Report(ctx)
 		return err != nil || !slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return s.Partitioned })
 	})

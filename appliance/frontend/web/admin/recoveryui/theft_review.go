@@ -15,18 +15,19 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// TheftReviewPath is the page on which keepers review what a stolen box made or knew.
+// TheftReviewPath is the URL path of the page on which keepers review the credentials that a stolen
+// box created or knew.
 const TheftReviewPath = "/circle/review"
 
-// reviewItem is one decision on that page. The links of one person are one item.
+// reviewItem is one decision on the review page. All share links of one user form a single item.
 type reviewItem struct {
 	FieldName, Text, TimeText string
-	RevokeLabel               string // what revoking it means; empty if that is done elsewhere
-	DeclareLostPath           string // for a box
+	RevokeLabel               string // says what revoking does; empty if that is done elsewhere
+	DeclareLostPath           string // set if the item is a box
 	credentials               []circlestate.CredentialRef
 }
 
-// reviewItems lists what waits for a keeper's decision, the newest first.
+// reviewItems returns the items that await a keeper's decision, newest first.
 func (p *Pages) reviewItems(q *page.Request) (items []reviewItem) {
 	for _, e := range p.Losses.ExposedCredentials() {
 		if e.Revoked {
@@ -47,7 +48,7 @@ func (p *Pages) reviewItems(q *page.Request) (items []reviewItem) {
 		switch {
 		case e.Ref.Kind == circlestate.CredBox:
 			items[i].DeclareLostPath = "/circle/gone?box=" + url.QueryEscape(string(e.Ref.ID))
-		case e.Ref.Kind != circlestate.CredAccount || !isKeeper: // a keeper's box has to go first
+		case e.Ref.Kind != circlestate.CredAccount || !isKeeper: // a keeper's box must be removed before their account
 			items[i].RevokeLabel = q.Translate("review.revoke."+kind, "n", len(items[i].credentials))
 		}
 	}
@@ -61,7 +62,7 @@ func (p *Pages) renderTheftReview(q *page.Request, f *page.Form) error {
 	return q.Render("review", page.Page{Title: q.Translate("review.title"), ActiveTab: "circle", Form: f, Body: p.reviewItems(q)})
 }
 
-// handleTheftReview commits the choices of the form. An item without a choice stays on the list.
+// handleTheftReview commits the choices in the form. An item without a choice stays on the list.
 func (p *Pages) handleTheftReview(q *page.Request) error {
 	if !q.IsKeeper() {
 		return q.RenderKeepersOnly()
@@ -89,11 +90,11 @@ func (p *Pages) handleTheftReview(q *page.Request) error {
 	return nil
 }
 
-// ActionCard is a message on somebody's Home, with a button.
+// ActionCard is a message on a user's home page, with one button.
 type ActionCard struct{ Key, Head, Text, Path, Button string }
 
-// TheftCards tells a keeper that there is something to review, and everybody what a recent theft
-// means for their own account.
+// TheftCards returns the cards about the most recent theft. They tell a keeper that there are
+// credentials to review, and tell every user what a recent theft means for their own account.
 func (p *Pages) TheftCards(q *page.Request) (list []ActionCard) {
 	r := q.Circle.Roster()
 	var last roster.Box
@@ -123,7 +124,8 @@ func (p *Pages) TheftCards(q *page.Request) (list []ActionCard) {
 	return list
 }
 
-// describeOwnExposure says what was revoked of the reader's, and what they should check.
+// describeOwnExposure says which of the current user's credentials were revoked, and what the user
+// should check.
 func (p *Pages) describeOwnExposure(q *page.Request, risk circle.CredentialRisk) string {
 	own := map[circlestate.CredentialKind][]string{}
 	for _, e := range slices.DeleteFunc(p.Losses.ExposedCredentials(), func(e circle.ExposedCredential) bool { return e.Ref.Account != q.User.Account }) {

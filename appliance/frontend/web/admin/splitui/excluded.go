@@ -15,10 +15,13 @@ import (
 	"redhen/provision/text/translit"
 )
 
-// newCircleTimeout is how long a page waits for a circle to begin, which reads the whole log.
+// newCircleTimeout is how long a page waits for the creation of a new circle, which reads the whole
+// log.
 const newCircleTimeout = time.Minute
 
-// excludedBody says what happened to a box, and offers three ways.
+// excludedBody is the template data of the page of a box that is excluded from its circle. The page
+// says what happened and offers three options: download the files, continue as a new circle, or
+// reset the box.
 type excludedBody struct {
 	*circlesplit.Exclusion
 	Heading, ExclusionText, RemainingHousesText string
@@ -26,7 +29,8 @@ type excludedBody struct {
 	IsBoxKeeper                                 bool
 }
 
-// spaceRow is a person's files, or an album: to download, or else with where it is.
+// spaceRow describes a user's own files or an album. It has a download URL if this box has a
+// replica, and otherwise says which houses have one.
 type spaceRow struct{ Title, DownloadURL, LocationText string }
 
 func exclusionHeading(q *page.Request, exclusion *circlesplit.Exclusion) string {
@@ -36,7 +40,8 @@ func exclusionHeading(q *page.Request, exclusion *circlesplit.Exclusion) string 
 	return q.Translate("out.head", "circle", exclusion.CircleName)
 }
 
-// withExclusion has a page shown at a box that is out; with keeper, to its keeper alone.
+// withExclusion calls show if this box is excluded from its circle, and otherwise redirects to the
+// home page. If keeperOnly is true, only the box's keeper may see the page.
 func (p *Pages) withExclusion(q *page.Request, keeperOnly bool, show func(*circlesplit.Exclusion) error) error {
 	switch exclusion := p.Splits.Exclusion(); {
 	case exclusion == nil:
@@ -73,7 +78,8 @@ func (p *Pages) handleExcludedPage(q *page.Request) error {
 	})
 }
 
-// newCircleBody asks for a circle of one's own.
+// newCircleBody is the template data of the form with which an excluded box continues as a new
+// circle.
 type newCircleBody struct {
 	Successor       *circlesplit.SuccessorCircle
 	CompanionBoxes  []boxCheckbox
@@ -103,6 +109,8 @@ func (p *Pages) renderNewCirclePage(q *page.Request, f *page.Form) error {
 	})
 }
 
+// handleCreateCircle makes this box continue as a new circle, or join the new circle that another
+// box of its side has already created.
 func (p *Pages) handleCreateCircle(q *page.Request) error {
 	f, err := q.ParseForm()
 	if err != nil {

@@ -9,7 +9,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// sideChoiceBody asks a person with which side they stay.
+// sideChoiceBody is the template data of the page on which a user chooses which side of a split to
+// stay with.
 type sideChoiceBody struct {
 	circlesplit.UserSplit
 	LocalHousesText, RemoteHousesText string
@@ -51,7 +52,7 @@ func (p *Pages) renderSideChoicePage(q *page.Request, f *page.Form) error {
 }
 
 func sideChoiceFromForm(f *page.Form) circlestate.StayOption {
-	n, _ := strconv.ParseUint(f.Get("stay"), 10, 8) // no choice is refused later
+	n, _ := strconv.ParseUint(f.Get("stay"), 10, 8) // a missing or invalid choice is rejected later
 	return circlestate.StayOption(n)
 }
 

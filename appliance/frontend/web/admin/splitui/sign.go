@@ -12,7 +12,7 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// boxCheckbox is a box that a form asks about.
+// boxCheckbox is the checkbox for one box in a form.
 type boxCheckbox struct {
 	ID       ident.BoxID
 	Location string
@@ -20,7 +20,8 @@ type boxCheckbox struct {
 	Checked  bool
 }
 
-// splitBody says what a parting means, and takes a keeper's word.
+// splitBody is the template data of the page that previews a circle split and takes a keeper's
+// signature.
 type splitBody struct {
 	circlesplit.Preview
 	LeavingText, StayingText          string
@@ -30,7 +31,7 @@ type splitBody struct {
 	OneSidedData                      oneSidedData
 }
 
-// oneSidedData is whose files one side alone would have.
+// oneSidedData describes the owners whose files only one side of the split would have.
 type oneSidedData struct {
 	LeavingBoxes   circlesplit.BoxList
 	Lines          []string
@@ -38,6 +39,7 @@ type oneSidedData struct {
 	Copying        bool
 }
 
+// uncopiedOwner is an owner whose files only one side has, and that are not being copied yet.
 type uncopiedOwner struct {
 	ID          ident.AccountID
 	Description string
@@ -53,7 +55,7 @@ func (p *Pages) handleSplitPage(q *page.Request) error {
 	return p.renderSplitPreview(q, q.NewForm())
 }
 
-// renderBoxSelection asks which boxes go.
+// renderBoxSelection renders the form that asks which boxes leave.
 func (p *Pages) renderBoxSelection(q *page.Request, f *page.Form) error {
 	switch {
 	case p.Splits.Exclusion() != nil:
@@ -108,7 +110,7 @@ func (p *Pages) handleLiveOneSidedData(q *page.Request) error {
 	if err := q.R.ParseForm(); err != nil {
 		return page.ErrFormTooLarge
 	}
-	if _, err := p.previewSplit(q); err != nil { // no split is being prepared, or it is over
+	if _, err := p.previewSplit(q); err != nil { // no split is being prepared, or it has finished
 		q.W.WriteHeader(http.StatusNoContent)
 		return nil
 	}
@@ -122,7 +124,8 @@ func (p *Pages) handleLiveOneSidedData(q *page.Request) error {
 	})
 }
 
-// withSplitPreview reads a form about a parting, and has do answer it. What goes wrong there stands in the form.
+// withSplitPreview parses a form about a split and calls action with the form and the split's
+// preview. It shows an error from action in the form.
 func (p *Pages) withSplitPreview(q *page.Request, action func(*page.Form, circlesplit.Preview) error) error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -163,6 +166,8 @@ func (p *Pages) handleSignSplit(q *page.Request) error {
 	})
 }
 
+// handleCopyOneSidedData starts copying the files of the selected users to the side that lacks
+// them, before the split.
 func (p *Pages) handleCopyOneSidedData(q *page.Request) error {
 	return p.withSplitPreview(q, func(_ *page.Form, o circlesplit.Preview) error {
 		users := []ident.AccountID{}

@@ -1,5 +1,6 @@
-// Package splitui is the pages on which a circle becomes two: keepers sign, a box that is out offers its
-// three ways, and each person chooses a side.
+// Package splitui serves the pages that split a circle into two. Keepers sign the split, and each
+// user chooses a side. A box that is excluded from its circle offers to download the files, to
+// continue as a new circle, or to reset the box.
 package splitui
 
 import (
@@ -16,30 +17,30 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Templates are the pages.
+// Templates holds the HTML templates of this package.
 //
 //go:embed templates
 var Templates embed.FS
 
-// Authenticator tell whether somebody is who they say; *account.Authenticator does.
+// Authenticator checks a user's password. [account.Authenticator] implements it.
 type Authenticator interface {
 	Login(ctx context.Context, name, password string) (token string, s account.Session, err error)
 }
 
-// Pages are the pages. All fields are needed.
+// Pages serves the circle split pages. All fields are required.
 type Pages struct {
 	Splits        *circlesplit.Manager
 	Authenticator Authenticator
-	// FactoryReset erases the box, and answers the request.
+	// FactoryReset erases the box and responds to the request.
 	FactoryReset page.Handler
 }
 
-// ExcludedPagePath is the page of a box that is out.
+// ExcludedPagePath is the URL path of the page of a box that is excluded from its circle.
 const ExcludedPagePath = "/box/out"
 
 const sideChoicePath = "/me/side"
 
-// Routes lists what people who are logged in may open, and send.
+// Routes returns the handlers that require a logged-in user, keyed by route pattern.
 func (p *Pages) Routes() map[string]page.Handler {
 	return map[string]page.Handler{
 		"GET /circle/part":           p.handleSplitPage,
@@ -57,13 +58,14 @@ func (p *Pages) Routes() map[string]page.Handler {
 	}
 }
 
-// ActionCard is something that a person should look at, for their first page.
+// ActionCard is a message on a user's home page about something that needs their attention.
 type ActionCard struct{ Key, Head, Text, Path, Button string }
 
-// sideReminderPeriod is how long after a parting somebody who chooses nothing is asked.
+// sideReminderPeriod is how long after a split a user who has not chosen a side is reminded to
+// choose.
 const sideReminderPeriod = 30 * 24 * time.Hour
 
-// ActionCards lists what partings ask of whoever looks.
+// ActionCards returns the cards about circle splits for the current user.
 func (p *Pages) ActionCards(q *page.Request) (list []ActionCard) {
 	if exclusion := p.Splits.Exclusion(); exclusion != nil {
 		return []ActionCard{{"out", exclusionHeading(q, exclusion), q.Translate("out.call.text"), ExcludedPagePath, q.Translate("out.call")}}
@@ -114,7 +116,8 @@ func splitPreviewPath(o circlesplit.Preview) string {
 	return "/circle/part?" + boxes.Encode()
 }
 
-// renderFormError is page.Request.RenderFormError that knows the refusals of partings, too.
+// renderFormError is like [page.Request.RenderFormError], but also explains a
+// [circlesplit.RefusedError].
 func renderFormError(q *page.Request, f *page.Form, err error, show func(*page.Form) error, fields ...string) error {
 	if refusal, ok := errors.AsType[*circlesplit.RefusedError](err); ok {
 		f.Error = i18n.Capitalize(refusal.Translate(q.Translator))

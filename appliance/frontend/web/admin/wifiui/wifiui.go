@@ -1,5 +1,5 @@
-// Package wifiui is the page on which people say what Wi-Fi a box joins, on the network
-// that the box opens itself and on any other.
+// Package wifiui serves the page on which users choose the Wi-Fi networks that a box joins. The
+// page is available on the box's own setup hotspot and on any other network.
 package wifiui
 
 import (
@@ -15,42 +15,45 @@ import (
 //go:embed templates
 var Templates embed.FS
 
-// WifiController is the radio of the box, and what it is to join.
+// WifiController controls the Wi-Fi radio of the box and the list of networks to join.
 type WifiController interface {
-	// State is how it stands; false: the box has no radio.
+	// State returns the state of the radio. It returns false if the box has no radio.
 	State() (wifi.State, bool)
-	// KnownNetworks are the names of the networks that it joins, the best first.
+	// KnownNetworks returns the SSIDs of the saved networks, most preferred first.
 	KnownNetworks() []string
-	// JoinNetwork makes a network the best one. It returns what of it is wrong, empty for nothing.
+	// JoinNetwork saves a network as the most preferred one. It returns the part of the input that
+	// is invalid, or an empty value if all of it is valid.
 	JoinNetwork(ssid, password string, hidden bool) (invalid seed.WifiField)
-	// ForgetNetwork forgets a network.
+	// ForgetNetwork removes a saved network.
 	ForgetNetwork(ssid string)
-	// Country is where the box is, in two letters; empty: it does not know.
+	// Country returns the two-letter code of the country that the box is in, or an empty string if
+	// it is unknown.
 	Country() string
-	// SetCountry says where it is. It returns seed.WifiFieldCountry when that is no country.
+	// SetCountry sets the country that the box is in. It returns [seed.WifiFieldCountry] if the
+	// input is not a country code.
 	SetCountry(typed string) (invalid seed.WifiField)
-	// IsHotspotRequest reports whether a request came by the box's own network, whose password
-	// only those know who are at the box.
+	// IsHotspotRequest reports whether a request arrived over the box's setup hotspot. Only users
+	// who are at the box know the hotspot's password.
 	IsHotspotRequest(*http.Request) bool
 }
 
-// ClaimGuard guards a fresh box, as in web.
+// ClaimGuard decides who may claim a new box, like the interface in package web.
 type ClaimGuard interface {
 	NeedsCode(from netip.Addr) bool
 	Check(from netip.Addr, code string) error
 }
 
-// Pages is the page. All fields are needed.
+// Pages serves the Wi-Fi page. All fields are required.
 type Pages struct {
 	Wifi       WifiController
 	ClaimGuard ClaimGuard
 }
 
-// wifiBody is what the page shows.
+// wifiBody is the template data of the Wi-Fi page.
 type wifiBody struct {
 	State          wifi.State
 	ProblemText    string
-	NoRadio        bool // there is no radio
+	NoRadio        bool // the box has no Wi-Fi radio
 	SavedNetworks  []string
 	Country        string
 	NearbyNetworks []nearbyNetwork
@@ -58,13 +61,13 @@ type wifiBody struct {
 	Unclaimed      bool
 }
 
-// nearbyNetwork is a network in reach.
+// nearbyNetwork is a Wi-Fi network in range.
 type nearbyNetwork struct {
 	SSID                    string
 	NeedsPassword, Selected bool
 }
 
-// HandlePage shows the page.
+// HandlePage responds with the Wi-Fi page.
 func (p *Pages) HandlePage(q *page.Request) error { return p.renderWifiPage(q, q.NewForm()) }
 
 func (p *Pages) renderWifiPage(q *page.Request, f *page.Form) error {
@@ -85,8 +88,8 @@ func (p *Pages) renderWifiPage(q *page.Request, f *page.Form) error {
 	return q.Render("wifi", page.Page{Title: q.Translate("wifi.title"), ActiveTab: "me", Form: f, Body: b})
 }
 
-// canConfigure reports whether somebody may see and change the networks: who keeps the box, who is
-// at it, and whoever may claim it.
+// canConfigure reports whether the client may see and change the networks. That is true for the
+// box's keeper, for clients on the setup hotspot, and for anyone who may claim the box.
 func (p *Pages) canConfigure(q *page.Request) bool {
 	return p.Wifi.IsHotspotRequest(q.R) || !q.Circle.IsClaimed() || q.User.Account != "" && q.IsKeeperOfThisBox()
 }
@@ -103,7 +106,7 @@ func (p *Pages) denyAccess(q *page.Request) error {
 	return q.RenderNotYourBox()
 }
 
-// HandleChange joins or forgets a network, or notes the country.
+// HandleChange joins a network, forgets a network, or sets the country, depending on the form.
 func (p *Pages) HandleChange(q *page.Request) error {
 	if !p.canConfigure(q) {
 		return p.denyAccess(q)
@@ -145,13 +148,14 @@ func (p *Pages) HandleChange(q *page.Request) error {
 	}
 	key := "wifi.joins"
 	if p.Wifi.IsHotspotRequest(q.R) {
-		key = "wifi.joins.setup" // this page is gone in a moment
+		key = "wifi.joins.setup" // the hotspot, and with it this page, is about to disappear
 	}
 	return q.Render("message", page.Page{Title: q.Translate("wifi.title"), ActiveTab: "me", Body: page.Message{
 		Title: q.Translate("wifi.title"), Text: q.Translate(key, "name", name), Link: "/wifi", LinkText: q.Translate("wifi.look")}})
 }
 
-// describeWifiProblem says why the box is not on the Wi-Fi that it should be on, empty when it is.
+// describeWifiProblem explains why the box is not connected to the network that it should be on. It
+// returns an empty string if there is no problem.
 func describeWifiProblem(q *page.Request, s wifi.State) string {
 	if s.Failure == wifi.NoFailure {
 		return ""

@@ -14,7 +14,9 @@ import (
 	"redhen/raftnode"
 )
 
-// With four houses, one has no copy of Ada's files: what she shows there is fetched, and is in the album's houses.
+// TestShare_FetchesContentFromOtherHouses uses four houses, so that one house has no copy of Ada's
+// files. A file that she shares at that house must be fetched from another house and stored in the
+// album's houses.
 func TestShare_FetchesContentFromOtherHouses(t *testing.T) {
 	runInCircle(t, 4, func(t *testing.T, w *appliancetest.Env, houses []*testHouse) {
 		own, _ := houses[0].Circle().Account("ada")
@@ -37,7 +39,8 @@ func TestShare_FetchesContentFromOtherHouses(t *testing.T) {
 	})
 }
 
-// checkCopyContinuesInBackground puts in so many folders that the page does not wait for them.
+// checkCopyContinuesInBackground adds so many folders to a shared folder that the request stops
+// waiting, and checks that the copy finishes in the background.
 func checkCopyContinuesInBackground(t *testing.T, ada *testBrowser, name string) {
 	own, err := ada.OpenUserSpace(t.Context(), "ada")
 	for i := 0; i < 60 && err == nil; i++ {

@@ -48,7 +48,7 @@ func TestAlbum_SurvivesLossOfCreatorsHouse(t *testing.T) {
 		carl.wantNoText(carl.get("/circle")+carl.get("/albums")+carl.get("/photos?q=wed"), "Wedding", name)
 		carl.pollUntilContains("/circle", "Albums of The person ada")
 
-		for _, b := range []*testBrowser{ada, bert, ada} { // her forms come twice
+		for _, b := range []*testBrowser{ada, bert, ada} { // Ada submits her forms twice
 			b.post(photo, "what", "like", "on", "yes")
 			b.post(photo, "what", "say", "comment", "<i>from "+b.accountID, "begun", "1700000000000")
 		}
@@ -75,7 +75,8 @@ func TestAlbum_SurvivesLossOfCreatorsHouse(t *testing.T) {
 	})
 }
 
-// runWithOneBox is one box, with Ada, who keeps it, and Bert and Carl, who have none.
+// runWithOneBox runs fn in a circle with one box. Ada is the box's keeper, and Bert and Carl are
+// users without a box.
 func runWithOneBox(t *testing.T, fn func(t *testing.T, ada, bert, carl *testBrowser)) {
 	runInCircle(t, 1, func(t *testing.T, _ *appliancetest.Env, houses []*testHouse) {
 		houses[0].AddAccount("bert")
@@ -85,6 +86,7 @@ func runWithOneBox(t *testing.T, fn func(t *testing.T, ada, bert, carl *testBrow
 	})
 }
 
+// formFieldValue returns the value of the first form field with the given name in an HTML page.
 func formFieldValue(body, name string) string {
 	m := regexp.MustCompile(`name="` + name + `" value="([^"]*)"`).FindStringSubmatch(body)
 	if m == nil {
@@ -126,7 +128,7 @@ func TestAlbum_MemberActionsAndPermissions(t *testing.T) {
 			t.Errorf("who adds chooses people: %d", bert.lastStatus)
 		}
 		ada.wantText(ada.post(grid+"/people", people...), "With The person bert", "and The person carl")
-		ada.post(grid+"/people", people[:8]...) // a page from before Carl came leaves him alone
+		ada.post(grid+"/people", people[:8]...) // a form rendered before Carl was added must not remove him
 		carl.wantNoText(carl.get(grid)+carl.get("/files/"+name), "Add photos", "do=upload", "Rename")
 		carl.wantText(carl.upload(grid+"/add", "c.jpg", testPhoto(3)), "2 photos")
 		carl.wantText(carl.post(photo, "what", "say", "comment", "hello"), "1 comment")
@@ -156,7 +158,9 @@ func TestAlbum_MemberActionsAndPermissions(t *testing.T) {
 	})
 }
 
-// checkOwnershipErrorText: who may add is not told that they may only read.
+// checkOwnershipErrorText checks the error that a member with permission to add gets for changing
+// another user's file. The error must say that they can change only their own files, not that the
+// album is read-only.
 func checkOwnershipErrorText(t *testing.T, bert *testBrowser, name string) {
 	acc, _ := bert.Circle().Account("bert")
 	fs, _ := bert.Space(t.Context(), acc.ID, name)
@@ -167,7 +171,8 @@ func checkOwnershipErrorText(t *testing.T, bert *testBrowser, name string) {
 	}
 }
 
-// checkReactionsAreHidden: hearts and comments are no files of the album, for whoever cares for it either.
+// checkReactionsAreHidden checks that hearts and comments do not appear as files of the album, even
+// to a member who manages it.
 func checkReactionsAreHidden(t *testing.T, ada *testBrowser, name string) {
 	list := "/files/" + name
 	ada.wantText(ada.get(list), "Sommer an der Küste", "a.jpg")

@@ -1,6 +1,9 @@
-// Package albumsui is the pages of albums and shared folders: all of a person's, one of them, its
-// people, and showing something to somebody. Package web has checked who asks. One photo of an
-// album is a page of package gallery, and its list one of package files.
+// Package albumsui serves the pages of albums and shared folders: the list of a user's albums, a
+// single album, its members, and the form that shares files with other users. Each album is stored
+// in its own space (a tree of files).
+//
+// Package web authenticates the requests. Package photosui serves the page of a single photo in an
+// album, and package filesui serves an album's directory listing.
 package albumsui
 
 import (
@@ -17,12 +20,12 @@ import (
 	"redhen/appliance/frontend/web/user/photosui"
 )
 
-// Templates are the pages.
+// Templates holds the HTML templates of this package.
 //
 //go:embed templates
 var Templates embed.FS
 
-// Pages are the pages. They are safe for concurrent use.
+// Pages serves the album pages. It is safe for concurrent use.
 type Pages struct {
 	albums     album.Albums
 	photoPages *photosui.Pages
@@ -32,13 +35,15 @@ type Pages struct {
 	nonPhotoCountCache *recent.Cache[int]
 	importedAlbumCache *recent.Cache[map[string][]string]
 	copyJobs           copyJobList
-	createMu           sync.Mutex // is held while an album of an import is made: a form may come twice
+	createMu           sync.Mutex // held while creating an imported album; a form may arrive twice
 }
 
-// cacheMaxAge is how long a reading of an album is believed at a box that hears of no changes.
+// cacheMaxAge is how long cached data about an album stays fresh on a box that gets no change
+// signals.
 const cacheMaxAge = time.Second
 
-// New returns the pages beside a gallery that has Albums and Talk; ran has a monotonic reading.
+// New returns the album pages for the photo pages g, whose album and reaction fields must be set.
+// The times that monotonicNow returns must have a monotonic clock reading.
 func New(g *photosui.Pages, monotonicNow func() time.Time) *Pages {
 	return &Pages{
 		albums: *g.Albums, photoPages: g,
@@ -49,7 +54,7 @@ func New(g *photosui.Pages, monotonicNow func() time.Time) *Pages {
 	}
 }
 
-// Routes lists what people who are logged in may open, and send.
+// Routes returns the handlers that require a logged-in user, keyed by route pattern.
 func (p *Pages) Routes() map[string]page.Handler {
 	return map[string]page.Handler{
 		"GET /albums":          p.wrapHandler((*pageRequest).handleAlbumList),
@@ -76,7 +81,7 @@ func (p *Pages) Routes() map[string]page.Handler {
 	}
 }
 
-// pageRequest is one request to these pages.
+// pageRequest is one request to the album pages.
 type pageRequest struct {
 	*Pages
 	*page.Request
@@ -93,6 +98,7 @@ type albumRequest struct {
 	fs *space.FS
 }
 
+// openAlbum looks up the current user's album by the name of its space, and opens its files.
 func (q *pageRequest) openAlbum(name string) (*albumRequest, error) {
 	a, err := q.albums.FindByName(q.User.Account, name)
 	if err != nil {
@@ -102,6 +108,7 @@ func (q *pageRequest) openAlbum(name string) (*albumRequest, error) {
 	return &albumRequest{q, a, fs}, err
 }
 
+// withAlbum returns a handler that calls fn for the album that the URL names.
 func (p *Pages) withAlbum(fn func(*albumRequest) error) page.Handler {
 	return p.wrapHandler(func(q *pageRequest) error {
 		a, err := q.openAlbum(q.R.PathValue("space"))
@@ -115,7 +122,8 @@ func (p *Pages) withAlbum(fn func(*albumRequest) error) page.Handler {
 	})
 }
 
-// renderAlbumNotFound says the same for an album that never was and for one that is not the person's to see.
+// renderAlbumNotFound responds that the album is not available. The response is the same for an
+// album that never existed and for one that the user may not see.
 func (q *pageRequest) renderAlbumNotFound() error {
 	q.W.WriteHeader(space.ExplainError(space.ErrNotFound).Status)
 	return q.Render("message", page.Page{Title: q.Translate("album.gone"), ActiveTab: "home", Body: page.Message{
@@ -124,13 +132,14 @@ func (q *pageRequest) renderAlbumNotFound() error {
 
 func (a *albumRequest) albumPath() string { return "/albums/" + a.Name }
 
-// openPersonalSpace returns the person's own files.
+// openPersonalSpace returns the current user's own files.
 func (q *pageRequest) openPersonalSpace() (*space.FS, error) {
 	return q.photoPages.Spaces.Space(q.R.Context(), q.User.Account, q.User.LoginName)
 }
 
-// describeBlocker says why albums cannot be made or changed: err is that of a try, or of album.Albums.Ready.
-// It is empty for any other error.
+// describeBlocker explains why albums cannot be created or changed at the moment. The error err
+// comes from an attempt or from [album.Albums.Ready]. The result is empty for an error that has
+// another cause.
 func (q *pageRequest) describeBlocker(err error) string {
 	switch {
 	case errors.Is(err, sharedspace.ErrPartitioned):
@@ -146,7 +155,9 @@ func (q *pageRequest) describeBlocker(err error) string {
 	return ""
 }
 
-// redirectWithResult leads on with a note, or back with what was in the way.
+// redirectWithResult finishes a form submission. If err is nil, it redirects to next with the flash
+// message n. If albums cannot be changed at the moment, it redirects to back with the reason. It
+// returns any other error.
 func (q *pageRequest) redirectWithResult(err error, back, next string, n page.Flash) error {
 	if reason := q.describeBlocker(err); reason != "" {
 		q.RedirectFlash(back, page.Flash{IsError: true, Text: reason})

@@ -15,29 +15,32 @@ import (
 )
 
 const (
-	// copyWaitTimeout is how long a page waits for files to be put in; then that goes on without it.
+	// copyWaitTimeout is how long a request waits for a copy job. After that, the job continues in
+	// the background.
 	copyWaitTimeout = 4 * time.Second
-	// failedJobTTL is how long pages tell of one that went wrong after that.
+	// failedJobTTL is how long after its start pages report a job that failed in the background.
 	failedJobTTL = time.Hour
-	// maxCopyJobsPerUser is how many of them one person may have under way.
+	// maxCopyJobsPerUser is the maximum number of running copy jobs per user.
 	maxCopyJobsPerUser = 8
 )
 
-// copyJob is the putting of files into an album, or out of one.
+// copyJob is a background job that copies files into an album or out of one.
 type copyJob struct {
 	page.Job[album.CopyResult]
 	user             ident.AccountID
-	spaceName, title string // of the album; no name: of several
+	spaceName, title string // of the album; the name is empty for several albums
 	startedAt        time.Time
 }
 
-// copyJobList are those that are under way, or went wrong when nobody waited any more.
+// copyJobList holds the copy jobs that are running, or that failed after their request stopped
+// waiting.
 type copyJobList struct {
-	mu   sync.Mutex // guards list
+	mu   sync.Mutex // guards jobs
 	jobs []*copyJob
 }
 
-// add takes one, unless its person has too many. It takes the place of those about the same album that went wrong.
+// add registers a job and returns true, unless its user has too many running jobs. It drops the
+// jobs that have succeeded, old failed jobs, and the user's failed jobs for the same album.
 func (all *copyJobList) add(e *copyJob) bool {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -61,7 +64,8 @@ func (all *copyJobList) remove(e *copyJob) {
 	all.jobs = slices.DeleteFunc(all.jobs, func(old *copyJob) bool { return old == e })
 }
 
-// statusMessages tells of those of whoever asks: about one album, or about all.
+// statusMessages returns messages about the current user's jobs for the named album, or for all
+// albums if name is empty.
 func (all *copyJobList) statusMessages(q *page.Request, name string) (messages []page.Flash) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -82,8 +86,9 @@ func copyFailedMessage(q *page.Request, title string, cause error) page.Flash {
 	return page.Flash{IsError: true, Text: q.Translate("album.broke", "title", title), Details: []string{t.Problem + " " + t.Advice, q.Translate("album.broke.again")}}
 }
 
-// runCopyJob has work done, which goes on when the browser leaves. If it ends soon, the person is led to
-// next with its note; else to a page that tells how it goes on.
+// runCopyJob runs work as a background job, which continues if the client disconnects. If the job
+// ends within copyWaitTimeout, the user is redirected to next with a flash message. Otherwise the
+// user is redirected to a page that shows the job's status.
 func (q *pageRequest) runCopyJob(a album.Album, work func(context.Context) (album.CopyResult, error), next string, successMessage func(album.CopyResult) page.Flash) error {
 	e := &copyJob{user: q.User.Account, spaceName: a.Name, title: a.Title, startedAt: q.MonotonicNow()}
 	if !q.copyJobs.add(e) {
@@ -91,7 +96,7 @@ func (q *pageRequest) runCopyJob(a album.Album, work func(context.Context) (albu
 	}
 	started := e.Start(q.Request, album.CopyResult{}, func(ctx context.Context, update func(func(*album.CopyResult))) error {
 		count, err := work(ctx)
-		count.DestPaths = nil // they may be many
+		count.DestPaths = nil // there may be many paths, and they are not needed
 		update(func(c *album.CopyResult) { *c = count })
 		return err
 	})
@@ -118,7 +123,8 @@ func (q *pageRequest) runCopyJob(a album.Album, work func(context.Context) (albu
 	return nil
 }
 
-// copyWithThumbnails is album.CopyFiles, and the prints go along: some at a time, so that the first are seen while the rest come.
+// copyWithThumbnails is like [album.CopyFiles], but also copies the thumbnails. It works in
+// batches, so that the first photos are visible while the rest are being copied.
 func (p *Pages) copyWithThumbnails(ctx context.Context, to *space.FS, dir string, from *space.FS, paths []string) (all album.CopyResult, _ error) {
 	for batch := range slices.Chunk(paths, 64) {
 		count, err := album.CopyFiles(ctx, to, dir, from, batch...)
@@ -132,7 +138,8 @@ func (p *Pages) copyWithThumbnails(ctx context.Context, to *space.FS, dir string
 	return all, nil
 }
 
-// copySelectionIn puts what was chosen into the album, which may just have been made for it.
+// copySelectionIn copies the selected files into the album. The argument created says that the
+// album was just created for them.
 func (a *albumRequest) copySelectionIn(c fileSelection, created bool) error {
 	if a.fs.ReadOnly() {
 		return space.ErrReadOnly
@@ -154,7 +161,8 @@ func (a *albumRequest) copySelectionIn(c fileSelection, created bool) error {
 	})
 }
 
-// handleCopyToOwnFiles puts what was chosen in an album, or "all" of it, among the person's own files.
+// handleCopyToOwnFiles copies the selected files of an album to the user's own files. With the form
+// field "all", it copies the whole album.
 func (q *pageRequest) handleCopyToOwnFiles() error {
 	c, err := q.parseSelection()
 	if err != nil {

@@ -16,15 +16,15 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// albumGridBody is the photos of one album.
+// albumGridBody is the template data of the photo grid of one album.
 type albumGridBody struct {
 	photosui.GridPage
 	SpaceName, Title, AlbumURL, LiveURL string
 	MembersText                         string
 	CanAdd, CanManage                   bool
-	IsOnlyAlbum                         bool // the person has no other album
-	NonPhotoCount                       int  // files that are no photos
-	MaxSelected                         int  // that can be chosen at once
+	IsOnlyAlbum                         bool // the user has no other album
+	NonPhotoCount                       int  // number of files that are not photos
+	MaxSelected                         int  // number of photos that can be selected at once
 	JobMessages                         []page.Flash
 }
 
@@ -43,11 +43,12 @@ func (a *albumRequest) buildGridBody() (b albumGridBody, err error) {
 	return b, err
 }
 
-// nonPhotoCount counts the files that the grid does not show, as far as that is known so quickly.
+// nonPhotoCount returns the number of files that the grid does not show. It returns the previous
+// count, or zero, if counting takes longer than cacheWaitTimeout.
 func (a *albumRequest) nonPhotoCount() int {
 	ctx, cancel := context.WithTimeout(a.R.Context(), cacheWaitTimeout)
 	defer cancel()
-	n, _ := a.nonPhotoCountCache.ListForUser(ctx, a.fs, countNonPhotos) // the next look has them
+	n, _ := a.nonPhotoCountCache.ListForUser(ctx, a.fs, countNonPhotos) // after a timeout, the next request gets the result
 	return n
 }
 
@@ -70,7 +71,7 @@ func countNonPhotos(ctx context.Context, fs *space.FS) (n int, _ error) {
 	return n, nil
 }
 
-// annotateReactions puts a sign on the photos that have hearts or comments.
+// annotateReactions marks the photos that have hearts or comments.
 func (a *albumRequest) annotateReactions(months []photosui.MonthGroup) {
 	ctx, cancel := context.WithTimeout(a.R.Context(), cacheWaitTimeout)
 	defer cancel()
@@ -120,7 +121,7 @@ func (q *pageRequest) handleLiveAlbumGrid() error {
 	})
 }
 
-// uploadTarget takes what is uploaded into the album.
+// uploadTarget returns the target for uploads into the album.
 func (a *albumRequest) uploadTarget() *filesui.UploadTarget {
 	albumURL, list := a.albumPath(), "/files/"+a.Name
 	return &filesui.UploadTarget{
@@ -147,7 +148,8 @@ func (a *albumRequest) uploadTarget() *filesui.UploadTarget {
 	}
 }
 
-// photoPickerBody is the person's own photos, to be ticked.
+// photoPickerBody is the template data of the page on which a user selects their own photos to add
+// to an album.
 type photoPickerBody struct {
 	photosui.GridPage
 	Title, AlbumURL, Query string

@@ -17,7 +17,8 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// scanImportedAlbums returns the albums that imports noted with a person's photos: their paths, by title.
+// scanImportedAlbums returns the albums that imports recorded in the properties of a user's photos.
+// The result maps each album title to the paths of its photos.
 func scanImportedAlbums(ctx context.Context, fs *space.FS) (map[string][]string, error) {
 	found := map[string][]string{}
 	for dirs := []string{"/"}; len(dirs) > 0; dirs = dirs[1:] {
@@ -30,7 +31,7 @@ func scanImportedAlbums(ctx context.Context, fs *space.FS) (map[string][]string,
 			if info.IsDir {
 				dirs = append(dirs, info.Path)
 			} else if photometa.IsPhotoOrVideo(info.Name) {
-				_ = json.Unmarshal(info.Props[importer.AlbumsProp], &titles) // most have none
+				_ = json.Unmarshal(info.Props[importer.AlbumsProp], &titles) // most photos do not have the property
 			}
 			for _, title := range titles {
 				found[sharedspace.TruncateTitle(title)] = append(found[sharedspace.TruncateTitle(title)], info.Path)
@@ -49,11 +50,11 @@ func (q *pageRequest) cachedImportedAlbums(ctx context.Context) (map[string][]st
 	return q.importedAlbumCache.ListForUser(ctx, own, scanImportedAlbums)
 }
 
-// countUncreatedImports counts the albums of imports whose titles none of a person's albums has.
+// countUncreatedImports counts the imported albums whose titles none of the given albums has.
 func (q *pageRequest) countUncreatedImports(existing []album.Album) (n int) {
 	ctx, cancel := context.WithTimeout(q.R.Context(), cacheWaitTimeout)
 	defer cancel()
-	found, _ := q.cachedImportedAlbums(ctx) // the next look has them
+	found, _ := q.cachedImportedAlbums(ctx) // after a timeout, the next request gets the result
 	for title := range found {
 		if !hasTitle(existing, title) {
 			n++
@@ -87,7 +88,8 @@ func (q *pageRequest) handleImportedAlbumsPage() error {
 	return q.Render("album-brought", page.Page{Title: q.Translate("albums.brought"), ActiveTab: "files", Body: rows, ExtraStylesheet: "albums.css"})
 }
 
-// handleCreateImportedAlbums makes albums of the ticked titles. Nobody else sees them until they are shown.
+// handleCreateImportedAlbums creates an album for each selected title. The albums are private until
+// the user shares them.
 func (q *pageRequest) handleCreateImportedAlbums() error {
 	const here = "/albums/brought"
 	if _, err := q.ParseForm(); err != nil {
@@ -121,7 +123,8 @@ func (q *pageRequest) handleCreateImportedAlbums() error {
 	})
 }
 
-// fillPrivateAlbum puts photos into the album of a title that the person has to themselves, and makes it if there is none.
+// fillPrivateAlbum copies photos into the user's private album with the given title, and creates
+// that album if it does not exist.
 func (p *Pages) fillPrivateAlbum(ctx context.Context, own *space.FS, user ident.AccountID, title string, paths []string) error {
 	a, err := p.findOrCreatePrivateAlbum(ctx, user, title)
 	if err != nil {
@@ -139,6 +142,8 @@ func (p *Pages) fillPrivateAlbum(ctx context.Context, own *space.FS, user ident.
 	return err
 }
 
+// findOrCreatePrivateAlbum returns the album with the given title in which the user is the only
+// member. It creates the album if there is none.
 func (p *Pages) findOrCreatePrivateAlbum(ctx context.Context, user ident.AccountID, title string) (album.Album, error) {
 	p.createMu.Lock()
 	defer p.createMu.Unlock()

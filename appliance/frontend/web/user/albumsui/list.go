@@ -13,25 +13,28 @@ import (
 )
 
 const (
-	// cacheWaitTimeout is how long a page waits for what it can do without; its next look has it.
+	// cacheWaitTimeout is how long a page waits for optional data. Data that arrives later is
+	// cached for the next request.
 	cacheWaitTimeout = 200 * time.Millisecond
-	// maxHomePageAlbums is how many albums Home shows; for newAlbumMaxAge one is news there.
+	// maxHomePageAlbums is the number of albums that the home page shows.
 	maxHomePageAlbums = 4
-	newAlbumMaxAge    = 7 * 24 * time.Hour
-	// deletedAlbumRetention is how long an ended album can come back, at least.
+	// newAlbumMaxAge is how long the home page treats an album as new.
+	newAlbumMaxAge = 7 * 24 * time.Hour
+	// deletedAlbumRetention is the minimum time during which a deleted album can be restored.
 	deletedAlbumRetention = 30 * 24 * time.Hour
 )
 
-// AlbumTile is one album among others.
+// AlbumTile is one album in a list of albums.
 type AlbumTile struct {
 	filesui.AlbumLink
 	IsSharedFolder bool
-	// ThumbnailURL is the address of its newest photo, Count says how many it has; both may be empty.
+	// ThumbnailURL is the URL of the thumbnail of the newest photo, and PhotoCountText says how
+	// many photos the album has. Both may be empty.
 	ThumbnailURL, PhotoCountText string
 	SharingText                  string
 }
 
-// albumCover is what a tile needs of an album's files.
+// albumCover is the data that a tile needs about an album's files.
 type albumCover struct {
 	photoCount       int
 	path, versionTag string
@@ -40,7 +43,7 @@ type albumCover struct {
 func (q *pageRequest) buildTiles(list []album.Album) (tiles []AlbumTile) {
 	ctx, cancel := context.WithTimeout(q.R.Context(), cacheWaitTimeout)
 	defer cancel()
-	users, _ := q.albums.Users() // the list came from the same records
+	users, _ := q.albums.Users() // list was just read from the same circle state
 	for _, a := range list {
 		t := AlbumTile{AlbumLink: filesui.NewAlbumLink(a), IsSharedFolder: a.IsSharedFolder, SharingText: q.Translate("album.whose", "name", users.DisplayNames[a.Owner])}
 		if a.Owner == q.User.Account {
@@ -55,7 +58,8 @@ func (q *pageRequest) buildTiles(list []album.Album) (tiles []AlbumTile) {
 	return tiles
 }
 
-// loadCover returns what is known of an album so quickly; a shared folder has none.
+// loadCover returns the cover of an album, as far as it is available before ctx is done. A shared
+// folder has no cover.
 func (q *pageRequest) loadCover(ctx context.Context, a album.Album) albumCover {
 	fs, err := q.albums.UserFS(q.User.Account, a.Name)
 	if err != nil || a.IsSharedFolder {
@@ -72,28 +76,28 @@ func (q *pageRequest) loadCover(ctx context.Context, a album.Album) albumCover {
 	return c
 }
 
-// SharedAlbums is the newest albums that others show a person.
+// SharedAlbums holds the newest albums that other users share with a user.
 type SharedAlbums struct {
 	Tiles []AlbumTile
-	// HasNewAlbum says that one of them was made in the last days.
+	// HasNewAlbum is true if one of the albums was created within newAlbumMaxAge.
 	HasNewAlbum bool
 }
 
-// SharedWithUser returns those of whoever asks, for Home.
+// SharedWithUser returns the albums that are shared with the current user, for the home page.
 func (p *Pages) SharedWithUser(q *page.Request) SharedAlbums {
-	list, _ := p.albums.ListForUser(q.User.Account) // Home has its own word for records that cannot be read
+	list, _ := p.albums.ListForUser(q.User.Account) // the home page itself reports unreadable circle state
 	list = slices.DeleteFunc(list, func(a album.Album) bool { return a.Owner == q.User.Account })
 	return SharedAlbums{(&pageRequest{p, q}).buildTiles(list[:min(len(list), maxHomePageAlbums)]), len(list) > 0 && q.Now().Sub(list[0].CreatedAt) < newAlbumMaxAge}
 }
 
-// albumListBody is all albums of a person.
+// albumListBody is the template data of the page that lists all albums of a user.
 type albumListBody struct {
 	Query, LiveURL   string
-	ShowSearch       bool // enough for a search
+	ShowSearch       bool // there are enough albums to offer a search
 	Tiles            []AlbumTile
 	DeletedAlbums    []deletedAlbum
 	BlockedReason    string
-	UncreatedImports int // albums of imports that are none yet
+	UncreatedImports int // imported albums that have not been created yet
 	JobMessages      []page.Flash
 }
 

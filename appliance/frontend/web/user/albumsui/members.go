@@ -15,17 +15,18 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// userRow is one line of a list of people.
+// userRow is one row in a list of users.
 type userRow struct {
 	ID   ident.AccountID
 	Name string
-	// ReadOnly ones cannot be changed, and have their right in Words.
+	// ReadOnly is true if the row cannot be edited. PermissionText then describes the user's
+	// permission.
 	ReadOnly       bool
 	PermissionText string
 
 	Selected          bool
 	PermissionOptions []permissionOption
-	RenderedState     string // what the page showed, "ID RIGHT"; empty: they were not in it
+	RenderedState     string // the state as rendered, "ID RIGHT"; empty for a non-member
 }
 
 type permissionOption struct {
@@ -33,7 +34,8 @@ type permissionOption struct {
 	Selected     bool
 }
 
-// permissionFormValues are as forms call them, by their numbers.
+// permissionFormValues returns the form values of the permissions, indexed by
+// [circlestate.Permission].
 func permissionFormValues() []string { return []string{"", "look", "add", "care"} }
 
 func parsePermission(value string) circlestate.Permission {
@@ -44,9 +46,9 @@ func (q *pageRequest) permissionLabel(perm circlestate.Permission) string {
 	return q.Translate([]string{"album.may.look", "album.may.add", "album.may.care"}[perm-circlestate.PermissionView])
 }
 
-// selectedMembers returns the people that a form ticks, each with what it lets them.
+// selectedMembers returns the users who are selected in the form, each with the chosen permission.
 func (q *pageRequest) selectedMembers() (list []circlestate.Member) {
-	users, _ := q.albums.Users() // without them nothing can be decided either
+	users, _ := q.albums.Users() // if this fails, the change cannot be committed either
 	for _, id := range users.ActiveIDs {
 		if slices.Contains(q.R.PostForm["who"], string(id)) {
 			perm := parsePermission(q.R.PostForm.Get("may-" + string(id)))
@@ -56,7 +58,8 @@ func (q *pageRequest) selectedMembers() (list []circlestate.Member) {
 	return list
 }
 
-// userRows returns a line for everybody in the circle but the owner of an album and whoever asks.
+// userRows returns a row for every user of the circle, except the album's owner and the current
+// user.
 func (q *pageRequest) userRows(a album.Album, selected []circlestate.Member) (list []userRow, _ error) {
 	all, err := q.albums.Users()
 	in := circlestate.Space{Members: selected}
@@ -79,14 +82,15 @@ func (q *pageRequest) userRows(a album.Album, selected []circlestate.Member) (li
 	return list, err
 }
 
-// membersBody is who is in an album, and what can be done with it as a whole.
+// membersBody is the template data of the page that lists an album's members and the actions on the
+// album as a whole.
 type membersBody struct {
 	filesui.AlbumLink
 	SpaceName, FormAction      string
 	Users                      []userRow
 	CanManage, HasEditableRows bool
-	IsOnlyMember               bool // nobody else is in it
-	ActiveLinkCount            int  // that are open
+	IsOnlyMember               bool // the album has no other member
+	ActiveLinkCount            int  // number of active share links
 }
 
 func (a *albumRequest) handleMembersPage() error { return a.renderMembersPage(a.NewForm()) }
@@ -115,7 +119,8 @@ func (a *albumRequest) renderMembersPage(f *page.Form) error {
 	return a.Render("album-people", page.Page{Title: a.Translate("album.people") + ": " + a.Title, ActiveTab: "files", Form: f, Body: b, ExtraStylesheet: "albums.css"})
 }
 
-// handleAlbumSettings does what a form on the page of people asks for.
+// handleAlbumSettings handles the forms on the members page: change the members, rename the album,
+// leave it, or delete it.
 func (a *albumRequest) handleAlbumSettings() error {
 	f, err := a.ParseForm()
 	if err != nil {
@@ -135,7 +140,7 @@ func (a *albumRequest) handleAlbumSettings() error {
 	case "leave":
 		err := a.albums.Leave(ctx, user, a.Name)
 		if errors.Is(err, sharedspace.ErrNoSuccessor) {
-			a.Redirect(here) // it offers the end
+			a.Redirect(here) // that page offers to delete the album
 			return nil
 		}
 		return a.redirectWithResult(err, here, "/albums", page.Flash{Text: a.Translate("album.leave.done", "title", a.Title)})
@@ -147,8 +152,8 @@ func (a *albumRequest) handleAlbumSettings() error {
 	return space.ErrNotFound
 }
 
-// applyMemberChanges changes the people whom the form has otherwise than its page showed them: what somebody
-// else changed meanwhile stays.
+// applyMemberChanges updates only the members whose permission in the form differs from what the
+// page showed. This preserves changes that another user made in the meantime.
 func (a *albumRequest) applyMemberChanges() error {
 	var before circlestate.Space
 	for _, field := range a.R.PostForm["was"] {

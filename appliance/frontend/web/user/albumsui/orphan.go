@@ -10,19 +10,22 @@ import (
 	"redhen/provision/ident"
 )
 
-// OrphanPrompt is what a keeper is asked on Home: albums have nobody left.
+// OrphanPrompt is the message on the home page that asks a keeper what to do with albums that have
+// no members left.
 type OrphanPrompt struct{ Heading, Text, Path string }
 
-// PromptForOrphans returns that for a keeper, false when there is none.
+// PromptForOrphans returns the prompt for a keeper. It returns false if there are no orphaned
+// albums.
 func (p *Pages) PromptForOrphans(q *page.Request) (OrphanPrompt, bool) {
-	list, _ := p.albums.Orphans() // they stay, and are asked about at the next look
+	list, _ := p.albums.Orphans() // on error, the albums remain and a later request asks
 	if len(list) == 0 {
 		return OrphanPrompt{}, false
 	}
 	return OrphanPrompt{q.Translate("orphan.head", "n", len(list)), q.Translate("orphan.text"), "/albums/left"}, true
 }
 
-// orphanBody asks what becomes of albums that have nobody left.
+// orphanBody is the template data of the page that asks what to do with albums that have no members
+// left.
 type orphanBody struct {
 	Albums     []orphanedAlbum
 	Candidates []userRow
@@ -52,7 +55,8 @@ func (q *pageRequest) handleOrphansPage() error {
 	return q.Render("album-left", page.Page{Title: q.Translate("orphan.title"), ActiveTab: "home", Body: b, ExtraStylesheet: "albums.css"})
 }
 
-// handleResolveOrphan gives an album to somebody. One that is to end becomes the keeper's first, so that it can be brought back.
+// handleResolveOrphan assigns an orphaned album to a user, or deletes it. An album that is to be
+// deleted is first assigned to the keeper, so that it can be restored.
 func (q *pageRequest) handleResolveOrphan() error {
 	if !q.IsKeeper() {
 		return q.RenderKeepersOnly()

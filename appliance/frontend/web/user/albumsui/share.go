@@ -21,14 +21,15 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// fileSelection is what somebody chose: the fields "pick" of a form or an address, in the folder "in" of
-// the "space". With "photos" each is a photo, and stands for all its files.
+// fileSelection is the set of files that a user selected. It comes from the "pick" fields of a form
+// or URL, which are relative to the folder "in" of the space "space". If the field "photos" is
+// present, each pick is a photo and stands for all files of that photo.
 type fileSelection struct {
 	form          *page.Form
 	spaceName     string
 	fs            *space.FS
-	pickedPaths   []string // as they were chosen, clean
-	expandedPaths []string // of all files and folders
+	pickedPaths   []string // the picks as cleaned paths
+	expandedPaths []string // the paths of all selected files and folders
 	isPhotos      bool
 }
 
@@ -60,27 +61,28 @@ func (q *pageRequest) parseSelection() (c fileSelection, err error) {
 	return c, nil
 }
 
-// shareBody asks who is to see something.
+// shareBody is the template data of the page that asks with whom to share the selection.
 type shareBody struct {
 	Space            string
 	PickedPaths      []string
 	IsPhotoSelection bool
-	IdempotencyKey   string // of the new album
-	SelectionText    string // is shown, in words; empty: nothing yet
+	IdempotencyKey   string // for creating the new album
+	SelectionText    string // describes the selection; empty if nothing is selected
 	ThumbnailURLs    []string
-	IsSharedFolder   bool // a new one is a shared folder
+	IsSharedFolder   bool // the new album is a shared folder
 	Users            []userRow
 	TargetAlbums     []targetAlbum
 	BlockedReason    string
-	NeedsBoxUpdate   bool // there are no albums yet
+	NeedsBoxUpdate   bool // albums are unavailable until all boxes are updated
 	IsFirstAlbum     bool
 	BackURL          string
 }
 
-// targetAlbum is an album that can take what was chosen.
+// targetAlbum is an existing album to which the user can add the selection.
 type targetAlbum struct{ SpaceName, Title, MembersText string }
 
-// handleShare asks who is to see what was chosen, and takes the answer. Without a choice it makes an empty album.
+// handleShare shows the form that asks with whom to share the selection, and handles its
+// submission. Without a selection, the form creates an empty album.
 func (q *pageRequest) handleShare() error {
 	c, err := q.parseSelection()
 	if err != nil {
@@ -137,7 +139,8 @@ func (q *pageRequest) renderSharePage(c fileSelection) error {
 	return q.Render("show", page.Page{Title: title, ActiveTab: "files", Form: c.form, Body: b, ExtraStylesheet: "albums.css"})
 }
 
-// localReferrer is the page of ours that led here, empty without one.
+// localReferrer returns the URL of the page on this host that led here. It returns an empty string
+// if there is none.
 func (q *pageRequest) localReferrer() string {
 	from, err := url.Parse(q.R.Referer())
 	if err != nil || !strings.EqualFold(from.Host, q.R.Host) || from.Path == q.R.URL.Path {
@@ -153,7 +156,8 @@ func stringIf(cond bool, a, b string) string {
 	return b
 }
 
-// describeSelection says what was chosen, and proposes a title. Photos alone make an album, all else a shared folder.
+// describeSelection describes the selection in b and suggests a title. A selection that has only
+// photos becomes an album, and any other selection becomes a shared folder.
 func (q *pageRequest) describeSelection(c fileSelection, b *shareBody) error {
 	var names []string
 	for _, pick := range c.pickedPaths {
@@ -178,7 +182,8 @@ func (q *pageRequest) describeSelection(c fileSelection, b *shareBody) error {
 	return err
 }
 
-// expandSingleFolder returns what is in the folder that was chosen alone, else what was chosen.
+// expandSingleFolder returns the contents of the selected folder and true if the selection is a
+// single folder. Otherwise it returns the selected paths and false.
 func (q *pageRequest) expandSingleFolder(c fileSelection) (paths []string, isFolder bool, err error) {
 	if len(c.expandedPaths) != 1 {
 		return c.expandedPaths, false, nil
@@ -193,7 +198,8 @@ func (q *pageRequest) expandSingleFolder(c fileSelection) (paths []string, isFol
 	return paths, true, err
 }
 
-// createAlbumFromSelection makes an album of what was chosen. A folder becomes the album; it is not put into it.
+// createAlbumFromSelection creates an album from the selection. If the selection is a single
+// folder, its contents become the album's contents, without the folder itself.
 func (q *pageRequest) createAlbumFromSelection(c fileSelection) error {
 	contents, _, err := q.expandSingleFolder(c)
 	if err != nil {

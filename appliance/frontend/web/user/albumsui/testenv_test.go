@@ -27,7 +27,8 @@ import (
 	"redhen/provision/p2p/p2ptest"
 )
 
-// runInCircle runs a test in simulated time with whole boxes: those of Ada, Bert, Carl and Dora, as many as are asked for.
+// runInCircle runs fn in simulated time, in a circle with the given number of complete boxes. The
+// boxes belong to Ada, Bert, Carl and Dora, in that order.
 func runInCircle(t *testing.T, houses int, fn func(*testing.T, *appliancetest.Env, []*testHouse)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}})
@@ -47,14 +48,14 @@ func runInCircle(t *testing.T, houses int, fn func(*testing.T, *appliancetest.En
 	})
 }
 
-// testHouse is a box with its pages.
+// testHouse is a box together with its web server.
 type testHouse struct {
 	*appliancetest.Box
 	t      *testing.T
 	server *web.Server
 }
 
-// unusedDependencies stands for what these pages never ask for.
+// unusedDependencies stands in for dependencies that the album pages never call.
 type unusedDependencies struct {
 	maintenanceui.ExternalPeerConfig
 	maintenanceui.FactoryResetter
@@ -77,11 +78,11 @@ func newTestHouse(t *testing.T, b *appliancetest.Box) *testHouse {
 
 func (h *testHouse) SpaceNames(context.Context, ident.AccountID) ([]string, error) { return nil, nil }
 
-// testBrowser is that of somebody who is logged in at a house: it follows redirects.
+// testBrowser is the browser of a user who is logged in at one house. It follows redirects.
 type testBrowser struct {
 	*testHouse
 	accountID, token string
-	currentPath      string // the path where it is
+	currentPath      string // path of the last request
 	lastStatus       int
 }
 
@@ -129,13 +130,14 @@ func (b *testBrowser) post(path string, pairs ...string) string {
 func (b *testBrowser) upload(path, name string, content []byte) string {
 	var body bytes.Buffer
 	form := multipart.NewWriter(&body)
-	part, _ := form.CreateFormFile("files", name) // into memory
+	part, _ := form.CreateFormFile("files", name) // never fails, because it writes to memory
 	part.Write(content)
 	form.Close()
 	return b.send("POST", path, form.FormDataContentType(), &body)
 }
 
-// shareAlbum makes an album of some of the person's photos for others, who may add, and returns the name of its space.
+// shareAlbum creates an album from some of the user's photos, and shares it with other users, who
+// may add to it. It returns the name of the album's space.
 func (b *testBrowser) shareAlbum(title string, photos []string, to ...*testBrowser) string {
 	b.t.Helper()
 	form := []string{"title", title, "photos", "yes", "key", title}
@@ -149,7 +151,8 @@ func (b *testBrowser) shareAlbum(title string, photos []string, to ...*testBrows
 	return strings.TrimPrefix(b.currentPath, "/albums/")
 }
 
-// pollUntilContains looks at a live part as the script of a page does, until it has a text.
+// pollUntilContains polls a URL, as the page's script does for a live section, until the response
+// contains want. It returns the time that this took.
 func (b *testBrowser) pollUntilContains(path, want string) time.Duration {
 	b.t.Helper()
 	start := time.Now()
@@ -184,7 +187,7 @@ func (b *testBrowser) wantNoText(body string, texts ...string) {
 	}
 }
 
-// testPhoto returns a JPEG of July 2024; each seed gives other bytes.
+// testPhoto returns a JPEG photo taken in July 2024. Each seed produces different bytes.
 func testPhoto(seed int) []byte {
 	return phototest.Photo{Seed: seed, TakenAt: time.Date(2024, 7, seed, 12, 0, 0, 0, time.UTC)}.JPEG()
 }

@@ -1,5 +1,6 @@
-// Package calendarui is the pages of a person's calendar and contacts: the week, the address book,
-// and bringing in what another service exported. They only show; apps change what is there.
+// Package calendarui serves a user's calendar and contacts: the week view, the address book, and
+// the import of data exported from another service. The pages do not edit events or contacts;
+// client apps do that.
 package calendarui
 
 import (
@@ -15,26 +16,27 @@ import (
 	"redhen/provision/ident"
 )
 
-// Templates are the pages.
+// Templates holds the HTML templates of this package.
 //
 //go:embed templates
 var Templates embed.FS
 
 const stylesheet = "agenda.css"
 
-// SpaceOpener finds the spaces that an account may see.
+// SpaceOpener opens the spaces (trees of files) that an account may see.
 type SpaceOpener interface {
-	// Space returns the account's view of one; its own has its login name.
+	// Space returns the account's view of the named space. A user's personal space is named after
+	// their login.
 	Space(ctx context.Context, account ident.AccountID, name string) (*space.FS, error)
 }
 
-// Pages are the pages. All fields are needed.
+// Pages serves the calendar, contacts and import pages. All fields are required.
 type Pages struct {
 	Spaces    SpaceOpener
 	Organizer *organizer.Organizer
 }
 
-// Routes lists what people who are logged in may open, and send.
+// Routes returns the handlers that require a logged-in user, keyed by route pattern.
 func (p *Pages) Routes() map[string]page.Handler {
 	return map[string]page.Handler{
 		"GET /calendar":    p.wrapHandler((*organizerRequest).handleWeekPage),
@@ -45,7 +47,7 @@ func (p *Pages) Routes() map[string]page.Handler {
 	}
 }
 
-// organizerRequest is one request to these pages, with the files of whoever asks.
+// organizerRequest is one request to these pages, together with the current user's own files.
 type organizerRequest struct {
 	*Pages
 	*page.Request
@@ -62,8 +64,9 @@ func (p *Pages) wrapHandler(fn func(*organizerRequest) error) page.Handler {
 	}
 }
 
-// listCollections returns the calendars or address books. The organizer would make the first one:
-// whoever only looks finds no new folder among their files.
+// listCollections returns the user's calendars or address books. It skips the organizer if their
+// folder does not exist, because the organizer would create the first collection. Viewing a page
+// must not add a folder to the user's files.
 func (q *organizerRequest) listCollections(kind organizer.CollectionKind) ([]organizer.Collection, error) {
 	if _, err := q.userFiles.Stat(q.R.Context(), "/"+string(kind)); errors.Is(err, space.ErrNotFound) {
 		return nil, nil
@@ -71,7 +74,8 @@ func (q *organizerRequest) listCollections(kind organizer.CollectionKind) ([]org
 	return q.Organizer.Collections(q.R.Context(), q.userFiles, kind)
 }
 
-// displayTitle is the title of a collection; that which everybody has at first is one word in all languages.
+// displayTitle returns the title to show for a collection. The default collection has the same
+// stored title in all languages, so that title is translated here.
 func (q *organizerRequest) displayTitle(title string) string {
 	if title == organizer.DefaultCollectionName {
 		return q.Translate("agenda.personal")
@@ -79,7 +83,7 @@ func (q *organizerRequest) displayTitle(title string) string {
 	return title
 }
 
-// filePageURL is the page of a file, with its older versions.
+// filePageURL returns the URL of a file's page, which also lists its older versions.
 func (q *organizerRequest) filePageURL(filePath string) string {
 	u := url.URL{Path: path.Join("/files", q.User.LoginName, filePath)}
 	return u.EscapedPath()

@@ -18,24 +18,24 @@ import (
 )
 
 const (
-	contactsPerPage     = 100 // on one page
-	maxExpandedContacts = 3   // so many that are found are shown open
+	contactsPerPage     = 100
+	maxExpandedContacts = 3 // up to this many results are shown expanded
 )
 
-// contactsBody is a page of the contacts, or of those that were found.
+// contactsBody is the template data of one page of contacts or of search results.
 type contactsBody struct {
 	Query                string
 	Contacts             []contactCard
-	LetterLinks          []letterLink // lead to where each begins, if there is more than one page
+	LetterLinks          []letterLink // links to each initial, if there is more than one page
 	RangeText            string
-	PreviousURL, NextURL string // addresses; empty: there is none
+	PreviousURL, NextURL string // empty if there is no such page
 	Expanded             bool
 	Partial, Empty       bool
 }
 
 type letterLink struct {
 	Text, URL string
-	Current   bool // it is on this page
+	Current   bool // the page starts with this initial
 }
 
 type contactCard struct {
@@ -43,7 +43,7 @@ type contactCard struct {
 	Details                              []contactDetail
 }
 
-// contactDetail is one line of a card; its Link may be empty.
+// contactDetail is one line of a contact card. Link may be empty.
 type contactDetail struct {
 	Label, Text string
 	Link        template.URL
@@ -64,7 +64,7 @@ func (q *organizerRequest) handleContactsPage() error {
 	if b.Query != "" {
 		all = filterContacts(all, b.Query)
 	}
-	from, _ := strconv.Atoi(params.Get("from")) // the first one for nonsense
+	from, _ := strconv.Atoi(params.Get("from")) // an invalid number selects the first page
 	from = max(0, min(from, len(all)-1))
 	to := min(from+contactsPerPage, len(all))
 	for _, c := range all[from:to] {
@@ -78,7 +78,7 @@ func (q *organizerRequest) handleContactsPage() error {
 	return q.Render("contacts", page.Page{Title: q.Translate("contacts.title"), ActiveTab: "files", ExtraStylesheet: stylesheet, Wide: true, Body: b})
 }
 
-// addPagination adds the ways to the other pages.
+// addPagination adds the links to the other pages.
 func (b *contactsBody) addPagination(all []organizer.Contact, from, to int) {
 	pageURL := func(i int) string {
 		v := url.Values{"from": {strconv.Itoa(i)}}
@@ -105,7 +105,8 @@ func (b *contactsBody) addPagination(all []organizer.Contact, from, to int) {
 	}
 }
 
-// indexLetter is the letter under which a name is looked up; # for what begins with no letter of a short alphabet.
+// indexLetter returns the letter under which a name is indexed. It returns "#" if the name does not
+// start with a Latin, Greek, Cyrillic, Hebrew or Arabic letter.
 func indexLetter(name string) string {
 	first, _ := utf8.DecodeRuneInString(collation.Fold(name))
 	if !unicode.In(first, unicode.Latin, unicode.Greek, unicode.Cyrillic, unicode.Hebrew, unicode.Arabic) {
@@ -114,7 +115,9 @@ func indexLetter(name string) string {
 	return string(unicode.ToUpper(first))
 }
 
-// filterContacts keeps those that have the words anywhere, or the digits in a number however that is written.
+// filterContacts returns the contacts that match query. A contact matches if its text contains the
+// query's words, or if one of its phone numbers contains the query's digits, regardless of
+// formatting.
 func filterContacts(all []organizer.Contact, query string) []organizer.Contact {
 	wanted, number := collation.ParseQuery(query), ""
 	if !strings.ContainsFunc(query, unicode.IsLetter) {
@@ -132,8 +135,9 @@ func filterContacts(all []organizer.Contact, query string) []organizer.Contact {
 	})
 }
 
-// dialableNumber is a number as a phone dials it, up to an extension or a remark. It is empty for
-// one with * or #, which would be a command to the phone.
+// dialableNumber returns a phone number as a phone would dial it, cut off before any extension or
+// remark. It returns an empty string for a number that contains * or #, because a phone would run
+// that as a command.
 func dialableNumber(number string) string {
 	if strings.ContainsAny(number, "*#") {
 		return ""
@@ -192,7 +196,7 @@ func (q *organizerRequest) detailLabel(key string, d vcard.ContactMethod) string
 }
 
 func (q *organizerRequest) formatBirthday(b vcard.Birthday) string {
-	t := time.Date(b.Year, b.Month, b.Day, 0, 0, 0, 0, time.UTC) // the year 0 has a 29 February
+	t := time.Date(b.Year, b.Month, b.Day, 0, 0, 0, 0, time.UTC) // year 0 is a leap year, so February 29 is valid
 	if b.Year == 0 {
 		return q.Translator.FormatDate(t)
 	}

@@ -12,22 +12,23 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// maxCollectionNameLen bounds the name of a collection in a form, in bytes.
+// maxCollectionNameLen is the maximum length of a collection name in the form, in bytes.
 const maxCollectionNameLen = 1024
 
-// importFormBody is the form: where there are several calendars or address books, one can be chosen.
+// importFormBody is the template data of the import form. A user with several calendars or address
+// books can choose the destination.
 type importFormBody struct{ Calendars, AddressBooks []collectionOption }
 
 type collectionOption struct{ Name, Title string }
 
-// importSummary is what became of a file, in words.
+// importSummary is the translated outcome of importing a file.
 type importSummary struct {
 	Heading                string
 	Lines                  []string
-	ErrorText              string // why it broke off
+	ErrorText              string // why the import was aborted
 	FailedCount            int
 	FailedEntries          []failedEntry
-	UnlistedFailures       int // that are not named
+	UnlistedFailures       int // failed entries that are not listed
 	HasEvents, HasContacts bool
 }
 
@@ -57,7 +58,8 @@ func (q *organizerRequest) collectionOptions(kind organizer.CollectionKind) (lis
 	return list, nil
 }
 
-// readImportForm reads the form up to its file, which is its last field; nil when none was chosen.
+// readImportForm reads the form up to the file, which is its last field. The returned file is nil
+// if the user chose none.
 func (q *organizerRequest) readImportForm() (file *multipart.Part, f *page.Form, err error) {
 	f = q.NewForm()
 	parts, err := q.R.MultipartReader()
@@ -74,7 +76,7 @@ func (q *organizerRequest) readImportForm() (file *multipart.Part, f *page.Form,
 		case part.FileName() != "":
 			return part, f, nil
 		}
-		value, _ := io.ReadAll(io.LimitReader(part, maxCollectionNameLen)) // what is wrong shows at the next part
+		value, _ := io.ReadAll(io.LimitReader(part, maxCollectionNameLen)) // a read error shows up at the next part
 		f.Values[part.FormName()] = string(value)
 	}
 	return nil, f, nil
@@ -157,7 +159,7 @@ func (q *organizerRequest) importHeading(r organizer.ImportResult) string {
 	return q.Translate("import.nothing")
 }
 
-// describeRemedy is the one thing to do about a file that is refused.
+// describeRemedy says what the user can do about a rejected file.
 func (q *organizerRequest) describeRemedy(c organizer.RejectReason) string {
 	if c == organizer.ReasonTooLarge {
 		return q.Translate("import.smaller", "most", q.Translator.FormatBytes(organizer.MaxImportBytes))
@@ -165,7 +167,7 @@ func (q *organizerRequest) describeRemedy(c organizer.RejectReason) string {
 	return q.Translate("import.instead")
 }
 
-// describeImportError says what is wrong with a file, or with one entry.
+// describeImportError says what is wrong with a file or with one of its entries.
 func (q *organizerRequest) describeImportError(c organizer.RejectReason) string {
 	return q.Translate(cmp.Or(map[organizer.RejectReason]string{
 		organizer.ReasonEmpty:       "import.why.empty",

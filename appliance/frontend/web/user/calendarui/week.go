@@ -13,20 +13,20 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// timeZoneCookie has the time zone of the browser, which a script tells.
+// timeZoneCookie is the cookie in which a script stores the browser's time zone.
 const timeZoneCookie = cookie.TimeZoneName
 
-// weekBody is seven days from a Monday.
+// weekBody is the template data of the week view, which shows seven days starting on a Monday.
 type weekBody struct {
 	Title                          string
-	PreviousWeekDate, NextWeekDate string // days in those weeks
-	IsCurrentWeek                  bool   // today is in it
+	PreviousWeekDate, NextWeekDate string // a date in the previous week and in the next week
+	IsCurrentWeek                  bool   // the week contains today
 	Days                           []dayView
-	Calendars                      []calendarLabel // which colour is whose, if there are several
-	TimeZone, TimeZoneLabel        string          // the time zone, and what people call it
+	Calendars                      []calendarLabel // the color legend, shown if there are several calendars
+	TimeZone, TimeZoneLabel        string          // the IANA name of the time zone, and its display name
 	Partial                        bool
-	NoEventsThisWeek               bool // nothing takes place
-	NoEventsAtAll                  bool // in no week
+	NoEventsThisWeek               bool // this week has no events
+	NoEventsAtAll                  bool // the user has no events in any week
 }
 
 type dayView struct {
@@ -38,16 +38,16 @@ type dayView struct {
 
 type calendarLabel struct{ Title, Colour string }
 
-// eventView is an occurrence as one of its days shows it.
+// eventView is an occurrence of an event as it is shown on one of its days.
 type eventView struct {
 	calendarLabel
 	Name, Location, Notes, FileURL string
-	TimeText                       string // on this day
-	DateRangeText                  string // the whole, if that is more than this day
-	allDay                         bool   // it fills the day
+	TimeText                       string // the time on this day
+	DateRangeText                  string // the full date range, if the event spans several days
+	allDay                         bool   // the event fills the whole day
 }
 
-// userTimeZone is the reader's: that of their browser, else that of the house.
+// userTimeZone returns the time zone of the user's browser, or else that of the house.
 func (q *organizerRequest) userTimeZone() *time.Location {
 	if c, err := q.R.Cookie(timeZoneCookie); err == nil && c.Value != "" {
 		if loc, err := time.LoadLocation(c.Value); err == nil {
@@ -57,7 +57,7 @@ func (q *organizerRequest) userTimeZone() *time.Location {
 	return q.Now().Location()
 }
 
-// timeZoneLabel names a zone by its town, or else by its letters.
+// timeZoneLabel returns the display name of t's time zone: its city, or else its abbreviation.
 func timeZoneLabel(t time.Time) string {
 	name := t.Location().String()
 	if i := strings.LastIndex(name, "/"); i >= 0 && !strings.HasPrefix(name, "Etc/") {
@@ -66,8 +66,9 @@ func timeZoneLabel(t time.Time) string {
 	return t.Format("MST")
 }
 
-// startOfDay is the first moment of the day that is so many after t's. Where clocks skip
-// midnight, time.Date may answer with the evening before.
+// startOfDay returns the first moment of the day that is the given number of days after t. Where a
+// daylight saving transition skips midnight, [time.Date] may return the previous evening, which
+// this function corrects.
 func startOfDay(t time.Time, days int) time.Time {
 	noon := time.Date(t.Year(), t.Month(), t.Day()+days, 12, 0, 0, 0, t.Location())
 	first := time.Date(noon.Year(), noon.Month(), noon.Day(), 0, 0, 0, 0, t.Location())
@@ -77,7 +78,8 @@ func startOfDay(t time.Time, days int) time.Time {
 	return first
 }
 
-// startOfRequestedWeek begins the week of the day that is asked for, or else of today.
+// startOfRequestedWeek returns the start of the week that contains the requested day, or else
+// today.
 func (q *organizerRequest) startOfRequestedWeek(now time.Time) time.Time {
 	at := now
 	if d, err := time.Parse(time.DateOnly, q.R.URL.Query().Get("day")); err == nil && d.Year() > 1 {
@@ -112,7 +114,7 @@ func (q *organizerRequest) handleWeekPage() error {
 	return q.Render("week", page.Page{Title: q.Translate("agenda.title"), ActiveTab: "files", ExtraStylesheet: stylesheet, Wide: true, Body: w})
 }
 
-// nonEmptyCalendars are those that have something in them.
+// nonEmptyCalendars returns the calendars that have at least one item.
 func (q *organizerRequest) nonEmptyCalendars() (list []calendarLabel, err error) {
 	all, err := q.listCollections(organizer.KindCalendar)
 	if err != nil {
@@ -130,7 +132,8 @@ func (q *organizerRequest) nonEmptyCalendars() (list []calendarLabel, err error)
 	return list, nil
 }
 
-// formatWeekTitle says each month and year once, and no year that is this one.
+// formatWeekTitle formats the date range of a week. It gives each month and year once, and omits
+// the current year.
 func (q *organizerRequest) formatWeekTitle(first, last, now time.Time) string {
 	from, to := q.Translator.FormatDate(first), q.Translator.FormatDate(last)
 	if first.Year() != now.Year() || last.Year() != now.Year() {
@@ -142,7 +145,8 @@ func (q *organizerRequest) formatWeekTitle(first, last, now time.Time) string {
 	return q.Translate("agenda.span", "from", from, "to", to)
 }
 
-// newDayView lists what touches the day that begins at start; what fills it comes first.
+// newDayView returns the day that begins at start, with the events that overlap it. All-day events
+// come first.
 func (q *organizerRequest) newDayView(start time.Time, all []organizer.Occurrence) dayView {
 	end := startOfDay(start, 1)
 	d := dayView{Date: start.Format(time.DateOnly), DayOfMonth: start.Day(), Weekday: i18n.Capitalize(q.Translate(fmt.Sprint("weekday.", int(start.Weekday()))))}

@@ -13,10 +13,10 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// ConnectedClient is an app or a computer that is connected, as pages list it.
+// ConnectedClient is an app or computer that has an app password, in the form that pages list.
 type ConnectedClient struct{ ID, Name, ConnectedSince string }
 
-// ListConnectedClients lists those of an account, the oldest first.
+// ListConnectedClients returns the connected clients of an account, oldest first.
 func ListConnectedClients(q *page.Request, acc circlestate.Account) (list []ConnectedClient) {
 	for _, d := range acc.AppPasswords {
 		list = append(list, ConnectedClient{d.ID, d.Name, q.FormatTime(time.UnixMilli(d.Created))})
@@ -24,13 +24,14 @@ func ListConnectedClients(q *page.Request, acc circlestate.Account) (list []Conn
 	return list
 }
 
-// newPasswordTTL is how long a password waits for the page that shows it.
+// newPasswordTTL is how long a new app password is stored for the page that shows it.
 const newPasswordTTL = 5 * time.Minute
 
-// newAppPassword is a device password on its way to the one page that shows it.
+// newAppPassword is a newly created app password, stored until the one page that shows it is
+// loaded.
 type newAppPassword struct {
 	Label, Login, Password string
-	// LoginURL and QR hand it to the app on a phone.
+	// LoginURL and QRCode pass the password to the app on a phone.
 	LoginURL template.URL
 	QRCode   template.HTML
 
@@ -63,6 +64,7 @@ func (p *Pages) handleCreateAppPassword(q *page.Request) error {
 	return nil
 }
 
+// isRefusedWith reports whether err is a rejection by the circle with the given code.
 func isRefusedWith(err error, code circlestate.ResultCode) bool {
 	refusal, ok := errors.AsType[*circle.RefusedError](err)
 	return ok && refusal.Code == code
@@ -91,14 +93,15 @@ func (p *Pages) handleNewPasswordPage(q *page.Request) error {
 	return q.Render("connect", page.Page{Title: q.Translate("connect.title"), ActiveTab: "me", ExtraStylesheet: stylesheet, Body: b})
 }
 
-// nextcloudLoginURL logs the Nextcloud app in. That for the iPhone takes the three values by their
-// place, in this order, and decodes nothing (NCLogin.swift, dismissQRCode); that for Android
-// takes them by name and decodes them. None of ours has a sign that decoding would change.
+// nextcloudLoginURL returns the URL that logs in the Nextcloud app. The iPhone app reads the three
+// values by position, in this order, and does not decode them (NCLogin.swift, dismissQRCode). The
+// Android app reads them by name and decodes them. None of our values contains a character that
+// decoding would change.
 func nextcloudLoginURL(server, login, password string) string {
 	return "nc://login/user:" + login + "&password:" + password + "&server:" + server
 }
 
-// handleRevokeAppPassword shuts one out; a second press finds that done.
+// handleRevokeAppPassword revokes an app password. Submitting the form a second time has no effect.
 func (p *Pages) handleRevokeAppPassword(q *page.Request) error {
 	f, err := q.ParseForm()
 	if err != nil {

@@ -1,5 +1,6 @@
-// Package connectui is the pages by which a person connects the apps that they have: what to
-// install and to type, passwords and codes for them, and the log-in that apps begin themselves.
+// Package connectui serves the pages with which users connect their client apps. The pages say what
+// to install and what to enter, create app passwords and QR codes, and approve the login flows that
+// clients start themselves.
 package connectui
 
 import (
@@ -16,14 +17,15 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Templates are the pages.
+// Templates holds the HTML templates of this package.
 //
 //go:embed templates
 var Templates embed.FS
 
 const stylesheet = "connect.css"
 
-// AppPasswordStore are passwords for programs and machines of one account; *circle.Circle has them.
+// AppPasswordStore manages the app passwords with which clients log in to an account.
+// [circle.Circle] implements it.
 type AppPasswordStore interface {
 	AddAppPassword(ctx context.Context, login, label string) (id, password string, err error)
 	RemoveAppPassword(ctx context.Context, login, id string) error
@@ -31,38 +33,41 @@ type AppPasswordStore interface {
 	LoginFlowStatus(login string, k account.LoginFlow) (answered, mine bool, err error)
 }
 
-// AccountFinder are the accounts of the circle; *circle.Circle has them.
+// AccountFinder looks up the accounts of the circle. [circle.Circle] implements it.
 type AccountFinder interface {
 	Account(login string) (circlestate.Account, error)
-	// Partitioned reports whether too few houses are in reach to change one.
+	// Partitioned reports whether too few houses are reachable to change an account.
 	Partitioned() bool
 }
 
-// LoginFlowService are apps that ask to be let in; see account.LoginFlow.
+// LoginFlowService runs the login flows in which clients ask for access. See [account.LoginFlow].
 type LoginFlowService interface {
 	StartLoginFlow(userAgent string) (token, link string)
 	ParseLoginFlow(link string) (account.LoginFlow, error)
 	CollectAppPassword(token string) (login, password string, err error)
 }
 
-// StatusReporter say in how many houses files are; *status.Monitor does.
+// StatusReporter reports how many houses store a user's files. [status.Monitor] implements it.
 type StatusReporter interface {
 	Report(ctx context.Context) (status.Report, error)
 }
 
-// Pages are the pages. All fields are needed.
+// Pages serves the pages for connecting clients. All fields are required.
 type Pages struct {
 	AppPasswords AppPasswordStore
 	Accounts     AccountFinder
 	LoginFlows   LoginFlowService
 	Status       StatusReporter
-	// PublicDomain returns the public name of the circle, empty while none works.
+	// PublicDomain returns the public domain name of the circle, or an empty string while no name
+	// works.
 	PublicDomain func() string
-	// LANBaseURL returns the start of addresses that others in this house can open; it may be empty.
+	// LANBaseURL returns a base URL that other devices in this house can open. The result may be
+	// empty.
 	LANBaseURL func(*page.Request) string
 }
 
-// Routes lists what people who are logged in may open, and send. See also ServeLoginFlow.
+// Routes returns the handlers that require a logged-in user, keyed by route pattern. See also
+// [Pages.ServeLoginFlow].
 func (p *Pages) Routes() map[string]page.Handler {
 	routes := map[string]page.Handler{
 		"POST /me/devices":                      page.WithCommitTimeout(p.handleCreateAppPassword),
@@ -77,14 +82,14 @@ func (p *Pages) Routes() map[string]page.Handler {
 	return routes
 }
 
-// clientKind is what is connected; each has its part of the page.
+// clientKind is the kind of client to connect. Each kind has its own section of the page.
 type clientKind string
 
 const (
 	kindPhone         clientKind = "phone"
 	kindComputer      clientKind = "computer"
 	kindCalendar      clientKind = "calendar"
-	kindNetworkFolder clientKind = "folder" // by WebDAV alone
+	kindNetworkFolder clientKind = "folder" // a network folder that uses plain WebDAV
 )
 
 func (kind clientKind) pagePath() string {
@@ -94,29 +99,30 @@ func (kind clientKind) pagePath() string {
 	return "/connect/" + string(kind)
 }
 
-// serverAddress is the address that an app gets, and from where that works.
+// serverAddress is the server address to enter in a client, and says from where that address works.
 type serverAddress struct {
 	Address      string
-	PublicDomain string // the public name in it; empty: it works in this house alone
+	PublicDomain string // the public name in Address; empty if it works only in this house
 	House        string
-	IsIPAddress  bool // it is an IP address, which a router may change
-	IsKeeper     bool // the person can get the circle a name
+	IsIPAddress  bool // Address has an IP address, which the router may change
+	IsKeeper     bool // the user can set up a domain name for the circle
 }
 
-// serverAddressFor prefers the name of the whole circle, which outlives every house. Without one, phones
-// get the number of the box: apps on Android often find no name that ends in .local.
+// serverAddressFor returns the address for a kind of client. It prefers the domain name of the
+// whole circle, which outlives any one house. Without a domain name, phones get the IP address of
+// the box, because Android apps often cannot resolve names that end in .local.
 func (p *Pages) serverAddressFor(q *page.Request, kind clientKind) serverAddress {
 	r := serverAddress{Address: q.BaseURL(), PublicDomain: p.PublicDomain(), House: q.LocalBoxNames().House, IsKeeper: q.IsKeeper()}
 	host := page.NormalizeHost(q.R.Host)
 	switch ipURL := q.IPBaseURL(q.R); {
 	case r.PublicDomain != "":
 		r.Address = "https://" + r.PublicDomain
-	case q.R.TLS != nil: // whatever is wrong with the name, it has led here
+	case q.R.TLS != nil: // this request came through the name, whatever its status
 		r.PublicDomain = host
 	case (kind == kindPhone || kind == kindCalendar) && strings.HasSuffix(host, ".local") && ipURL != "":
 		r.Address, r.IsIPAddress = ipURL, true
 	default:
-		if kind == kindPhone { // which is not the machine that says "localhost"
+		if kind == kindPhone { // "localhost" would not work from a phone
 			r.Address = cmp.Or(p.LANBaseURL(q), r.Address)
 		}
 		_, err := netip.ParseAddr(page.NormalizeHost(strings.TrimPrefix(r.Address, "http://")))
@@ -128,10 +134,11 @@ func (p *Pages) serverAddressFor(q *page.Request, kind clientKind) serverAddress
 	return r
 }
 
-// replicationSummary says how the files of a person stand, for who thinks of deleting them from a phone.
+// replicationSummary describes how well a user's files are replicated, for a user who considers
+// deleting them from a phone.
 type replicationSummary struct {
 	StatusText   string
-	SafeToDelete bool // two houses or more have all of them
+	SafeToDelete bool // at least two houses have all of the files
 }
 
 func (p *Pages) summarizeReplication(q *page.Request) replicationSummary {
@@ -144,7 +151,8 @@ func (p *Pages) summarizeReplication(q *page.Request) replicationSummary {
 	return replicationSummary{StatusText: r.SummaryFor(q.Translator, q.User.LoginName, q.IsKeeper()).Text, SafeToDelete: len(s.Houses) > 1 && !s.Partitioned}
 }
 
-// connectBody is the page "Connect"; with a Secret, the one that follows its button.
+// connectBody is the template data of the "Connect" page. If NewPassword is set, it is the data of
+// the page that shows a new app password.
 type connectBody struct {
 	serverAddress
 	ClientKind  clientKind

@@ -12,24 +12,27 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// The addresses of the log-in that an app begins; see account.LoginFlow.
+// These are the URL paths of the login flow that a client starts (Nextcloud login flow v2). See
+// [account.LoginFlow].
 const (
 	loginFlowPath      = "/index.php/login/v2"
 	loginPollPath      = loginFlowPath + "/poll"
 	approvalPathPrefix = loginFlowPath + "/flow/"
 )
 
-// IsLoginFlowRequest reports whether a request is one of the two that an app sends by itself, for ServeLoginFlow.
-// They change nothing and look at no cookie, so they need not come from a page of ours.
+// IsLoginFlowRequest reports whether r is one of the two requests that a client sends on its own,
+// which [Pages.ServeLoginFlow] handles. These requests change nothing and read no cookie, so they
+// need no same-origin check.
 func IsLoginFlowRequest(r *http.Request) bool {
 	return r.Method == http.MethodPost && (r.URL.Path == loginFlowPath || r.URL.Path == loginPollPath)
 }
 
-// IsApprovalPath reports whether the page at a path asks to let an app in.
+// IsApprovalPath reports whether path belongs to the page that asks a user to approve a client.
 func IsApprovalPath(path string) bool { return strings.HasPrefix(path, approvalPathPrefix) }
 
-// ServeLoginFlow answers an app. Addresses begin as it came, since apps refuse another scheme; but
-// for redhen.local, which is another box in the next house.
+// ServeLoginFlow handles a client's request to start a login flow or to poll it. The URLs in the
+// response use the scheme and host of the request, because clients reject a different scheme. The
+// exception is the host redhen.local, which names a different box in another house.
 func (p *Pages) ServeLoginFlow(q *page.Request) {
 	if q.R.URL.Path == loginFlowPath {
 		token, link := p.LoginFlows.StartLoginFlow(q.R.UserAgent())
@@ -41,7 +44,7 @@ func (p *Pages) ServeLoginFlow(q *page.Request) {
 	}
 	q.R.Body = http.MaxBytesReader(q.W, q.R.Body, page.MaxFormBytes)
 	login, password, err := p.LoginFlows.CollectAppPassword(q.R.FormValue("token"))
-	if err != nil { // whatever it is, the app asks again
+	if err != nil { // the client polls again after any error
 		writeJSON(q, http.StatusNotFound, []string{})
 		return
 	}
@@ -51,19 +54,20 @@ func (p *Pages) ServeLoginFlow(q *page.Request) {
 func writeJSON(q *page.Request, status int, v any) {
 	q.W.Header().Set("Content-Type", "application/json; charset=utf-8")
 	q.W.WriteHeader(status)
-	json.NewEncoder(q.W).Encode(v) // it fails when the app has left
+	json.NewEncoder(q.W).Encode(v) // fails only if the client has disconnected
 }
 
-// approvalBody is the page that asks whether to let an app in.
+// approvalBody is the template data of the page that asks a user to approve a client.
 type approvalBody struct {
 	ClientName, UserName string
-	Approved             bool // the person has said yes
+	Approved             bool // the user has approved the client
 	Partitioned          bool
-	// ReplaceableClients are those that the app may take the place of: all when the account is Full, else
-	// those of its name. Instead is the ID of the one that is proposed, empty for none.
+	// ReplaceableClients lists the clients that the new one can replace. If AtLimit is true, these
+	// are all clients of the account. Otherwise they are the clients with the same name.
 	ReplaceableClients []ConnectedClient
 	AtLimit            bool
-	ReplaceID          string
+	// ReplaceID is the ID of the client that is preselected for replacement. It is empty for none.
+	ReplaceID string
 }
 
 func (p *Pages) handleApprovalPage(q *page.Request) error {
@@ -92,7 +96,8 @@ func (p *Pages) renderApprovalPage(q *page.Request, flow account.LoginFlow, f *p
 	b := approvalBody{ClientName: flow.AppName, UserName: page.FullName(acc), Partitioned: p.Accounts.Partitioned() && !f.Failed(), AtLimit: len(acc.AppPasswords) >= circlestate.MaxAppPasswords}
 	all := ListConnectedClients(q, acc)
 	b.ReplaceableClients = slices.DeleteFunc(slices.Clone(all), func(d ConnectedClient) bool { return d.Name != flow.AppName })
-	// Who has several of one name has said before that they are different ones.
+	// A user who has several clients with the same name has already said that they are different
+	// devices.
 	if len(b.ReplaceableClients) == 1 || b.AtLimit && len(b.ReplaceableClients) > 0 {
 		b.ReplaceID = b.ReplaceableClients[0].ID
 	}
@@ -114,7 +119,7 @@ func (p *Pages) handleApproveClient(q *page.Request) error {
 	if err != nil {
 		return err
 	}
-	// Where there is no room, the page that follows asks who is to make it.
+	// If the account has too many app passwords, the next page asks which one to replace.
 	switch err := p.AppPasswords.ApproveLoginFlow(q.R.Context(), q.User.LoginName, flow, f.Get("instead")); {
 	case err == nil, errors.Is(err, account.ErrCodeUsed), isRefusedWith(err, circlestate.LimitReached):
 		q.Redirect(q.R.URL.Path)
@@ -124,7 +129,7 @@ func (p *Pages) handleApproveClient(q *page.Request) error {
 	}
 }
 
-// renderInvalidLink says why a link lets nobody in.
+// renderInvalidLink responds with a page that explains why a login link is not valid.
 func renderInvalidLink(q *page.Request, cause error) error {
 	status, title := http.StatusGone, q.Translate("app.used")
 	switch {

@@ -14,7 +14,8 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// handleFileAction does what a form on the pages of files asks for.
+// handleFileAction dispatches a form from the file pages to the action that the "do" parameter
+// names.
 func (q *pageRequest) handleFileAction() error {
 	p, err := q.resolvePath()
 	if err != nil {
@@ -50,12 +51,14 @@ func (q *pageRequest) handleFileAction() error {
 	return space.ErrNotFound
 }
 
-// redirectToFolder leads to the folder that something is in, where the list was, and says what happened.
+// redirectToFolder redirects to the listing of dir, at the page that the user was on, and shows the
+// flash message n.
 func (p pathRequest) redirectToFolder(dir string, n page.Flash) error {
 	return p.redirectToListing(dir, "page", p.R.URL.Query().Get("page"), n)
 }
 
-// redirectToEntry leads to where a name is in the list of a folder.
+// redirectToEntry redirects to the page of dir's listing that contains name, and shows the flash
+// message n.
 func (p pathRequest) redirectToEntry(dir, name string, n page.Flash) error {
 	return p.redirectToListing(dir, "at", name, n)
 }
@@ -70,19 +73,20 @@ func (p pathRequest) redirectToListing(dir, param, value string, n page.Flash) e
 	return nil
 }
 
-// describeCopies says in how many houses a write is.
+// describeCopies says in how many houses a write is stored.
 func (p pathRequest) describeCopies(copies int) string {
-	r, _ := p.cfg.Status.Report(p.R.Context()) // an empty one has no spaces
+	r, _ := p.cfg.Status.Report(p.R.Context()) // on error, the empty report has no spaces
 	switch s, ok := r.SpaceByName(p.spaceName); {
 	case s.AllEvicted:
 		return p.Translate("kept.for-now")
 	case r.HasDeparted(), ok && copies <= 1 && s.PossibleCopies <= 1:
-		return p.Translate("kept.here") // on its way to nobody
+		return p.Translate("kept.here") // no other house is going to get a copy
 	}
 	return p.Translate("kept", "n", max(copies, 1))
 }
 
-// writeResultMessage is a note about a write, with what else is to be known of it.
+// writeResultMessage returns the flash message for a write. The message includes the number of
+// copies, and says so if the write became a conflict copy.
 func (p pathRequest) writeResultMessage(key string, a space.WriteResult, pairs ...any) page.Flash {
 	n := page.Flash{Text: p.Translate(key, append(pairs, "name", a.Info.Name)...), Details: []string{p.describeCopies(a.Copies)}}
 	if a.IsConflictCopy {
@@ -108,7 +112,7 @@ func (p pathRequest) handleMkdir(f *page.Form) error {
 	return p.redirectToEntry(p.path, a.Info.Name, p.writeResultMessage("did.mkdir", a))
 }
 
-// explainWithAdvice says what happened and what to do.
+// explainWithAdvice explains err to the user: what happened and what to do.
 func (p pathRequest) explainWithAdvice(err error) string {
 	t := space.ExplainErrorIn(p.Translator, err)
 	return t.Problem + " " + t.Advice
@@ -143,8 +147,9 @@ func (p pathRequest) handleRename(f *page.Form) error {
 	return p.redirectToEntry(dir, a.Info.Name, n)
 }
 
-// preserveExtension returns a file's new name with the ending that it had, if whoever typed it did
-// not think of endings. A name that is taken is answered as it was typed.
+// preserveExtension returns the new name of a file with the old extension appended, if the user
+// apparently forgot the extension. If the typed name is already taken, it is returned unchanged, so
+// that the error refers to what the user typed.
 func (p pathRequest) preserveExtension(dir, old, typed string) string {
 	name := filetype.PreserveExtension(old, typed)
 	if name == typed {
@@ -181,13 +186,14 @@ func (p pathRequest) handleMove(f *page.Form) error {
 	return p.redirectToFolder(dir, n)
 }
 
-// isConcurrentChange reports whether somebody else has moved or removed it since the page was
-// shown, in this house or, in the same moment, in another.
+// isConcurrentChange reports whether err means that someone else has moved or deleted the file
+// since the page was shown. That may have happened in this house, or concurrently in another one.
 func isConcurrentChange(err error) bool {
 	return errors.Is(err, space.ErrNotFound) || errors.Is(err, space.ErrPrecondition)
 }
 
-// redirectAfterConcurrentChange leads to the folder: there it is under its other name.
+// redirectAfterConcurrentChange reports a concurrent change and redirects to the parent folder,
+// where a renamed file appears under its new name.
 func (p pathRequest) redirectAfterConcurrentChange() error {
 	dir, name := space.Split(p.path)
 	return p.redirectToFolder(dir, page.Flash{IsError: true, Text: p.Translate("did.meanwhile", "name", name), Details: []string{p.Translate("did.meanwhile.do")}})
@@ -200,7 +206,7 @@ func folderDisplayName(dir, root string) string {
 	return path.Base(dir)
 }
 
-// rerenderWithErrors shows the page of the file or folder, with what is wrong.
+// rerenderWithErrors renders the page of the file or folder again, with the errors in f.
 func (p pathRequest) rerenderWithErrors(f *page.Form) error {
 	info, err := p.fs.Stat(p.R.Context(), p.path)
 	if err != nil {
@@ -227,12 +233,12 @@ func (p pathRequest) handleDelete() error {
 	}
 	a.Info.Name = name
 	n := p.writeResultMessage("did.remove", a)
-	n.Details = nil // in how many houses it is gone says little
+	n.Details = nil // the number of copies is of little use for a deletion
 	n.SetUndo(p.urlFor("/files", dir)+"?do=undo", p.Translate("undo"), "node", info.NodeID.String())
 	return p.redirectToFolder(dir, n)
 }
 
-// handleRestoreFromTrash brings back what was removed: one thing, or several.
+// handleRestoreFromTrash restores one or more files or folders from the trash.
 func (p pathRequest) handleRestoreFromTrash(f *page.Form) error {
 	ids := strings.Fields(f.Get("node"))
 	if len(ids) > maxSelectedEntries {
@@ -267,7 +273,7 @@ func parseNodeID(s string) (node catalog.NodeID, err error) {
 	return node, nil
 }
 
-// handleRestoreVersion makes an old version the newest again.
+// handleRestoreVersion makes an old version of a file the current one.
 func (p pathRequest) handleRestoreVersion(f *page.Form) error {
 	id, err := catalog.ParseWriteID(f.Get("version"))
 	if err != nil {

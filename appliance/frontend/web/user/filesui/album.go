@@ -9,10 +9,10 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// AlbumLink leads to the first page of an album or a shared folder.
+// AlbumLink is a link to the main page of an album or a shared folder.
 type AlbumLink struct{ Title, URL string }
 
-// NewAlbumLink returns that of an album.
+// NewAlbumLink returns the link to an album.
 func NewAlbumLink(a album.Album) AlbumLink {
 	if a.IsSharedFolder {
 		return AlbumLink{a.Title, "/files/" + a.Name}
@@ -20,7 +20,8 @@ func NewAlbumLink(a album.Album) AlbumLink {
 	return AlbumLink{a.Title, "/albums/" + a.Name}
 }
 
-// FindAlbum returns the album that a space of whoever asks is, nil for their own files.
+// FindAlbum returns the current user's album that is stored in the named space. It returns nil for
+// the user's own files.
 func (p *Pages) FindAlbum(q *page.Request, name string) (*album.Album, error) {
 	if p.cfg.Albums == nil || name == q.User.LoginName {
 		return nil, nil
@@ -29,7 +30,7 @@ func (p *Pages) FindAlbum(q *page.Request, name string) (*album.Album, error) {
 	return &a, err
 }
 
-// SearchAlbums returns the albums of whoever asks that a search finds by their titles.
+// SearchAlbums returns the current user's albums whose titles match query.
 func (p *Pages) SearchAlbums(q *page.Request, query string) (list []AlbumLink, _ error) {
 	if p.cfg.Albums == nil || query == "" {
 		return nil, nil
@@ -41,9 +42,10 @@ func (p *Pages) SearchAlbums(q *page.Request, query string) (list []AlbumLink, _
 	return list, err
 }
 
-// DescribeAlbumSharing says who else is in an album, and whether links lead into it.
+// DescribeAlbumSharing says who else is a member of an album, and how many share links lead into
+// it.
 func (p *Pages) DescribeAlbumSharing(q *page.Request, a album.Album) string {
-	links, _ := p.cfg.Albums.CountActiveLinks(a, q.Now()) // the album came from the same records
+	links, _ := p.cfg.Albums.CountActiveLinks(a, q.Now()) // the album was just read from the same circle state
 	switch {
 	case links == 0:
 		return p.describeOtherMembers(q, a)
@@ -53,9 +55,9 @@ func (p *Pages) DescribeAlbumSharing(q *page.Request, a album.Album) string {
 	return p.describeOtherMembers(q, a) + " · " + q.Translate("album.links", "n", links)
 }
 
-// describeOtherMembers names the people of an album but whoever asks.
+// describeOtherMembers names the members of an album other than the current user.
 func (p *Pages) describeOtherMembers(q *page.Request, a album.Album) string {
-	users, _ := p.cfg.Albums.Users() // it was read a moment ago
+	users, _ := p.cfg.Albums.Users() // the circle state was read a moment ago
 	var names []string
 	for _, m := range a.Members {
 		if m.Account != q.User.Account {
@@ -71,7 +73,8 @@ func (p *Pages) describeOtherMembers(q *page.Request, a album.Album) string {
 	return q.Translate("album.with", "names", q.Translator.JoinList(names))
 }
 
-// DescribeOutdatedBoxes names the boxes that keep the circle at level 1, each with whom to ask.
+// DescribeOutdatedBoxes describes the boxes that keep the circle at format level 1, each with the
+// keeper to ask for an update.
 func (p *Pages) DescribeOutdatedBoxes(q *page.Request) (names []string, _ error) {
 	boxes, err := p.cfg.Trash.OutdatedBoxes()
 	if len(boxes) == 0 {
@@ -84,7 +87,8 @@ func (p *Pages) DescribeOutdatedBoxes(q *page.Request) (names []string, _ error)
 	return names, nil
 }
 
-// albumListingInfo is what the list of an album has beside that of one's own files.
+// albumListingInfo is the additional template data that the directory listing of an album has,
+// compared with that of a user's own files.
 type albumListingInfo struct{ MembersText, MembersURL, PhotoGridURL, LiveURL string }
 
 func (p pathRequest) albumInfo() *albumListingInfo {
@@ -95,7 +99,7 @@ func (p pathRequest) albumInfo() *albumListingInfo {
 	return &albumListingInfo{p.DescribeAlbumSharing(p.Request, *p.album), albumURL + "/people", albumURL, p.urlFor("/live/files", p.path) + "?" + p.R.URL.RawQuery}
 }
 
-// rootTitle is what the top folder is called.
+// rootTitle returns the display name of the root folder.
 func (p pathRequest) rootTitle() string {
 	if p.album != nil {
 		return p.album.Title
@@ -106,7 +110,7 @@ func (p pathRequest) rootTitle() string {
 	return p.Translate("files.title")
 }
 
-// rootFolderName is the name of the top folder on somebody's computer.
+// rootFolderName returns the name that the root folder gets on the user's computer.
 func (p pathRequest) rootFolderName() string {
 	if p.album != nil {
 		return p.album.FolderName
@@ -114,12 +118,13 @@ func (p pathRequest) rootFolderName() string {
 	return p.spaceName
 }
 
-// canManage reports whether the person may remove things for good.
+// canManage reports whether the user has full control of the space, which includes deleting files
+// permanently.
 func (p pathRequest) canManage() bool {
 	return p.album == nil || p.album.UserRight == circlestate.PermissionManage
 }
 
-// handleLiveListing keeps the list of a shared folder up to date.
+// handleLiveListing serves live updates of the directory listing of a shared folder.
 func (q *pageRequest) handleLiveListing() error {
 	if _, err := q.resolvePath(); errors.Is(err, space.ErrNotFound) && q.RedirectScriptPoll("/albums") {
 		return nil

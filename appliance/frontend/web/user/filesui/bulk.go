@@ -9,13 +9,13 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// maxSelectedEntries bounds what is done to at once.
+// maxSelectedEntries is the maximum number of entries in one bulk action.
 const maxSelectedEntries = 500
 
-// handleBulkAction does one thing to the files and folders that were ticked.
+// handleBulkAction applies one action to all selected files and folders.
 func (p pathRequest) handleBulkAction(f *page.Form) error {
 	names := p.R.Form["pick"]
-	if joined := f.Get("picks"); joined != "" { // of an undo
+	if joined := f.Get("picks"); joined != "" { // sent by the undo button
 		names = strings.Split(joined, "/")
 	}
 	switch {
@@ -40,7 +40,7 @@ func (p pathRequest) handleBulkAction(f *page.Form) error {
 	return space.ErrNotFound
 }
 
-// statSelected finds what has the names in this folder; what is gone meanwhile is left out.
+// statSelected looks up the named entries in this folder. It skips entries that no longer exist.
 func (p pathRequest) statSelected(names []string) (infos []space.Info, err error) {
 	for _, name := range names {
 		if err := space.CheckName(name); err != nil {
@@ -58,11 +58,11 @@ func (p pathRequest) statSelected(names []string) (infos []space.Info, err error
 	return infos, nil
 }
 
-// bulkResult is what became of several things.
+// bulkResult collects the results of a bulk action.
 type bulkResult struct {
-	succeeded []string // done
-	minCopies int      // the fewest houses
-	failures  []string // what was not, and why
+	succeeded []string // succeeded of the entries that succeeded
+	minCopies int      // the smallest number of houses that store one of the writes
+	failures  []string // one message for each entry that failed
 }
 
 func (t *bulkResult) add(p pathRequest, info space.Info, a space.WriteResult, err error) {
@@ -118,7 +118,7 @@ func (p pathRequest) deleteSelected(infos []space.Info) error {
 	return p.redirectToFolder(p.path, n)
 }
 
-// firstName is the name of the first that was done.
+// firstName returns the name of the first entry that succeeded, or an empty string.
 func (t *bulkResult) firstName() string {
 	if len(t.succeeded) == 0 {
 		return ""
@@ -126,7 +126,8 @@ func (t *bulkResult) firstName() string {
 	return t.succeeded[0]
 }
 
-// bulkResultMessage is the page.Flash about several things; done says what became of most.
+// bulkResultMessage returns the flash message for a bulk action. The argument successText describes
+// the entries that succeeded.
 func (p pathRequest) bulkResultMessage(t bulkResult, successText string) page.Flash {
 	n := page.Flash{Text: successText, IsError: len(t.failures) > 0, Details: t.failures}
 	if len(t.succeeded) == 0 {

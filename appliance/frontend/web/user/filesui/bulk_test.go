@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// unzip returns names and contents of a zip.
+// unzip returns the contents of the files in a ZIP archive, keyed by name.
 func unzip(t *testing.T, b []byte) map[string]string {
 	t.Helper()
 	z, err := zip.NewReader(bytes.NewReader(b), int64(len(b)))
@@ -93,14 +93,15 @@ func mapKeys(m map[string]string) func(func(string) bool) {
 	}
 }
 
-// substringBetween returns what stands between two texts.
+// substringBetween returns the part of s between the first occurrence of from and the next
+// occurrence of to.
 func substringBetween(s, from, to string) string {
 	_, rest, _ := strings.Cut(s, from)
 	got, _, _ := strings.Cut(rest, to)
 	return got
 }
 
-// postForZip sends a form that is answered by a zip.
+// postForZip submits a form whose response is a ZIP archive, and returns the archive's files.
 func (b *testBrowser) postForZip(path string, pairs ...string) map[string]string {
 	b.t.Helper()
 	body, code := b.post(path, pairs...)

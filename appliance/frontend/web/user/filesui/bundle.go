@@ -18,37 +18,41 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// The script sends small files in bundles, to the address at which those of their folder would begin:
+// bundleEntry describes one file in a bundle. The page's script uploads small files in bundles,
+// which it sends to the URL at which uploads into their folder start:
 //
 //	POST /upload/SPACE/FOLDER/?bundle=KEY
 //
-// The body is one line with a list of members in JSON, and then their bytes, one file after the other. The answer is
-// {"files"}: what became of each, and of all that have arrived under the key before; so an empty list asks what is
-// left to send. The key is the bundle's id for do=uploaded, and KEY.N that of a file.
+// The request body is one line with a JSON list of entries, followed by the contents of the files,
+// one after another. The response is {"files"}, with the result of each file and of all files that
+// arrived under the same key earlier. An empty list therefore asks what remains to be sent. In a
+// do=uploaded request, KEY identifies the bundle and KEY.N identifies one of its files.
 type bundleEntry struct {
 	Index          int    `json:"n"`
-	Path           string `json:"path"` // below the folder; those on the way are made
+	Path           string `json:"path"` // relative to the folder; missing parents are created
 	Size           int64  `json:"size"`
-	ModifiedMillis int64  `json:"modified"` // milliseconds; 0: not known
-	IsFolder       bool   `json:"folder"`   // it is one, with nothing in it
+	ModifiedMillis int64  `json:"modified"` // Unix milliseconds; 0 if unknown
+	IsFolder       bool   `json:"folder"`   // the entry is an empty folder
 }
 
-// bundleEntryResult is what became of a member; with Why it is not stored.
+// bundleEntryResult is the result of one bundle entry. If ErrorText is set, the entry was not
+// stored.
 type bundleEntryResult struct {
 	Index              int    `json:"n"`
-	Name               string `json:"name,omitempty"` // that it has got
+	Name               string `json:"name,omitempty"` // the name under which the file was stored
 	Copies             int    `json:"kept,omitempty"`
-	Duplicate          bool   `json:"same,omitempty"` // it was here already
+	Duplicate          bool   `json:"same,omitempty"` // an identical file already existed
 	ErrorText          string `json:"why,omitempty"`
-	ThumbnailUploadURL string `json:"draw,omitempty"` // see Inbox
+	ThumbnailUploadURL string `json:"draw,omitempty"` // see UploadTarget
 }
 
 const (
-	maxBundleHeaderSize = 256 << 10 // bytes of the line of members
-	maxDrainBytes       = 4 << 20   // bytes that are read of a request that is refused
+	maxBundleHeaderSize = 256 << 10 // limit for the line that lists the entries, in bytes
+	maxDrainBytes       = 4 << 20   // bytes that are read from a rejected request
 )
 
-// drainAndReject hears the request out first: to a browser that still sends, an answer is a broken line.
+// drainAndReject drains the request body and then responds with err. A browser that is still
+// sending treats an early response as a broken connection.
 func (q *pageRequest) drainAndReject(err error) error {
 	_, _ = io.CopyN(io.Discard, &idleTimeoutReader{q.R.Body, http.NewResponseController(q.W)}, maxDrainBytes)
 	if errors.Is(err, upload.ErrInvalidBundle) {
@@ -82,7 +86,7 @@ func (p pathRequest) receiveBundle(key string) error {
 	return p.writeUploadResponse(http.StatusOK, a)
 }
 
-// readBundleEntries reads the first line of a bundle.
+// readBundleEntries reads the list of entries from the first line of a bundle.
 func readBundleEntries(body *bufio.Reader) ([]bundleEntry, error) {
 	var line []byte
 	for err := bufio.ErrBufferFull; err != nil; {
@@ -95,7 +99,7 @@ func readBundleEntries(body *bufio.Reader) ([]bundleEntry, error) {
 			return nil, errors.Join(space.ErrUploadTruncated, err)
 		}
 	}
-	var list [upload.MaxBundleFiles + 1]*bundleEntry // no more are decoded
+	var list [upload.MaxBundleFiles + 1]*bundleEntry // the array limits how many entries are decoded
 	if err := json.Unmarshal(line, &list); err != nil || list[upload.MaxBundleFiles] != nil {
 		return nil, upload.ErrInvalidBundle
 	}
@@ -108,7 +112,7 @@ func readBundleEntries(body *bufio.Reader) ([]bundleEntry, error) {
 	return members, nil
 }
 
-// resolveBundleEntry says where one goes.
+// resolveBundleEntry resolves the destination of a bundle entry.
 func (p pathRequest) resolveBundleEntry(m bundleEntry, folders *space.FolderCreator) upload.BundleFile {
 	relPath := space.SanitizePath("/" + m.Path)
 	dir, name := space.Split(relPath)
@@ -119,20 +123,20 @@ func (p pathRequest) resolveBundleEntry(m bundleEntry, folders *space.FolderCrea
 	var err error
 	a.path, err = space.Clean(p.path + relPath)
 	store := bundleEntryStore{a, m.IsFolder, errors.Join(err, space.CheckName(name))}
-	if p.uploadTarget == nil { // else the name alone says where it may meet others
+	if p.uploadTarget == nil { // with an upload target, only the name can conflict
 		name = a.path
 	}
 	return upload.BundleFile{Index: m.Index, Size: m.Size, Name: name, Store: store}
 }
 
-// bundleEntryStore is a member on its way to its place.
+// bundleEntryStore is the [upload.Store] that stores one bundle entry at its destination.
 type bundleEntryStore struct {
 	uploadFileStore
 	isFolder bool
-	pathErr  error // its path
+	pathErr  error // set if the entry's path is invalid
 }
 
-// Stage implements upload.Store.
+// Stage implements [upload.Store].
 func (b bundleEntryStore) Stage(ctx context.Context, r io.Reader) (c manifest.Content, err error) {
 	if b.pathErr != nil || b.isFolder {
 		return c, b.pathErr
@@ -143,7 +147,7 @@ func (b bundleEntryStore) Stage(ctx context.Context, r io.Reader) (c manifest.Co
 	return b.uploadFileStore.Stage(ctx, r)
 }
 
-// CreateFile implements upload.Store.
+// CreateFile implements [upload.Store].
 func (b bundleEntryStore) CreateFile(ctx context.Context, c manifest.Content) (a space.WriteResult, err error) {
 	if !b.isFolder {
 		return b.uploadFileStore.CreateFile(ctx, c)
@@ -165,7 +169,8 @@ func (p pathRequest) newBundleEntryResult(key string, n int, o upload.FileResult
 	return a
 }
 
-// completedUploads returns the files that have arrived under an id: that of an upload in pieces, of a bundle, or of a member.
+// completedUploads returns the files that were stored under id. The ID is that of a resumable
+// upload, a bundle, or one entry of a bundle.
 func (q *pageRequest) completedUploads(id string) (files []space.WriteResult) {
 	if st, err := q.uploads.Progress(q.User.Account, id); err == nil && st.Done {
 		return []space.WriteResult{st.Result}

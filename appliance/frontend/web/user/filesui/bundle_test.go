@@ -17,14 +17,15 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// buildBundleBody is the body of files, given as pairs of path and content; a path that ends in a slash is a folder.
+// buildBundleBody returns the request body of a bundle. The arguments are pairs of path and
+// content. A path that ends in a slash is a folder.
 func buildBundleBody(pairs ...string) string {
 	list, bytes := []bundleEntry{}, ""
 	for i := 0; i < len(pairs); i += 2 {
 		path, folder := strings.CutSuffix(pairs[i], "/")
 		list, bytes = append(list, bundleEntry{i / 2, path, int64(len(pairs[i+1])), 1790000000000, folder}), bytes+pairs[i+1]
 	}
-	line, _ := json.Marshal(list) // it never fails
+	line, _ := json.Marshal(list) // never fails
 	return string(line) + "\n" + bytes
 }
 
@@ -34,7 +35,7 @@ func TestBundle_ReportsResultPerFile(t *testing.T) {
 	large := strings.Repeat("hen ", 10_000)
 	body := buildBundleBody("new.txt", "new", "taken.txt", "other", "same.txt", "same", "a/b/deep.txt", large, "A/b/next.txt", "",
 		"a/empty/", "", "../out.txt", "x", "\x01", "x", strings.Repeat("d/", 70)+"x", "x")
-	for range 2 { // the first answer was lost
+	for range 2 { // the retry simulates a lost response
 		a, code := b.sendUploadRequest("POST", "/upload/ada/?bundle=k", body)
 		if code != http.StatusOK || len(a.Files) != 9 {
 			t.Fatalf("%d %+v", code, a)
@@ -59,7 +60,7 @@ func TestBundle_ReportsResultPerFile(t *testing.T) {
 	if len(top) != 5 {
 		t.Fatalf("%+v; want four files and one folder", top)
 	}
-	dir := top[0].Path // whichever way to spell it came first
+	dir := top[0].Path // either "a" or "A", whichever was stored first
 	if inside, _ := fs.List(t.Context(), dir); len(inside) != 2 {
 		t.Errorf("%+v; want b and empty", inside)
 	}
@@ -71,7 +72,8 @@ func TestBundle_ReportsResultPerFile(t *testing.T) {
 	}
 }
 
-// An inbox says itself where files go, and finds each again by the id for which it wants a picture.
+// TestBundle_UsesUploadTarget checks that an upload target chooses the folder of each file, and can
+// find a file again by the ID in its thumbnail URL.
 func TestBundle_UsesUploadTarget(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
 	target := &UploadTarget{

@@ -11,14 +11,16 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// attachmentDisposition is the header that has a file saved under a name.
+// attachmentDisposition returns the Content-Disposition value that makes a browser save a file
+// under name.
 func attachmentDisposition(name string) string { return contentDisposition("attachment", name) }
 
 func contentDisposition(dispositionType, name string) string {
 	return dispositionType + "; filename*=UTF-8''" + strings.ReplaceAll(url.PathEscape(collation.DisplayName(name)), "'", "%27")
 }
 
-// openRequestedVersion opens the version that the address asks for, else the newest.
+// openRequestedVersion opens the version of the file that the URL requests, or else the current
+// version.
 func (p pathRequest) openRequestedVersion() (*space.File, error) {
 	v := p.R.URL.Query().Get("version")
 	if v == "" {
@@ -31,7 +33,7 @@ func (p pathRequest) openRequestedVersion() (*space.File, error) {
 	return p.fs.OpenVersion(p.R.Context(), p.path, id)
 }
 
-// handleDownload sends a file, or a part of it, as it is in one version.
+// handleDownload sends one version of a file, or a range of it.
 func (q *pageRequest) handleDownload() error {
 	p, err := q.resolvePath()
 	if err != nil {
@@ -45,7 +47,7 @@ func (q *pageRequest) handleDownload() error {
 	info := file.Info()
 	sniffed, err := file.Sniff()
 	if err != nil {
-		return err // better a sentence than half a file
+		return err // an error page is better than half a file
 	}
 	dispositionType := "inline"
 	if !sniffed.Kind.CanDisplayInline() || q.R.URL.Query().Has("save") {
@@ -61,8 +63,8 @@ func (q *pageRequest) handleDownload() error {
 	return nil
 }
 
-// safeContentType is the media type for a browser, which shows any text as a plain one, and
-// is told nothing that could have it run what somebody stored.
+// safeContentType returns the Content-Type to send to a browser. Every kind of text is sent as
+// plain text, and no type is sent that could make the browser execute stored content.
 func safeContentType(s space.SniffResult) string {
 	switch {
 	case s.Kind.Category == filetype.Text:

@@ -18,18 +18,18 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// pathRequest is a folder or file on its way to a page.
+// pathRequest is a request for one file or folder in a space.
 type pathRequest struct {
 	*pageRequest
 	spaceName    string
-	path         string // clean
+	path         string // cleaned
 	fs           *space.FS
-	album        *album.Album  // nil: they are the person's own, or a site's
-	site         *SiteLink     // nil: the same, or an album's
-	uploadTarget *UploadTarget // nil: what is uploaded goes to path
+	album        *album.Album  // nil unless the space is an album
+	site         *SiteLink     // nil unless the space is a site
+	uploadTarget *UploadTarget // if nil, uploads are stored at path
 }
 
-// resolvePath finds what a path under /files/, /get/ or /removed/ means.
+// resolvePath resolves the space and path in a URL under /files/, /get/ or /removed/.
 func (q *pageRequest) resolvePath() (p pathRequest, err error) {
 	p = pathRequest{pageRequest: q, spaceName: q.R.PathValue("space")}
 	if p.path, err = space.Clean("/" + q.R.PathValue("path")); err != nil {
@@ -44,7 +44,7 @@ func (q *pageRequest) resolvePath() (p pathRequest, err error) {
 	return p, err
 }
 
-// urlFor is the address of a path below /files, /get or /removed.
+// urlFor returns the URL of a path in this space under a prefix such as /files, /get or /removed.
 func (p pathRequest) urlFor(prefix, filePath string) string {
 	u := url.URL{Path: path.Join(prefix, p.spaceName, filePath)}
 	return u.EscapedPath()
@@ -55,28 +55,29 @@ func (q *pageRequest) handleOwnFilesRedirect() error {
 	return nil
 }
 
-// entryRow is one file or folder of a list.
+// entryRow is one file or folder in a directory listing.
 type entryRow struct {
-	Name, DisplayName               string // as it is, and as people see it
+	Name, DisplayName               string // the stored name, and the name as it is displayed
 	PageURL, ContentURL, ParentName string
 	ZipURL                          string
-	Kind                            string // folder, picture, film, sound, text, other
-	ThumbnailURL                    string // the address of a small picture; empty: there is none
+	Kind                            string // folder, picture, film, sound, text or other
+	ThumbnailURL                    string // empty if the file has no thumbnail
 	Size                            string
 	ModifiedText                    string
 	IsDir                           bool
-	ReadOnly                        bool   // it is not the person's to change
-	ShareURL                        string // the page that shows it to somebody; empty in an album
-	NewSiteURL                      string // the page that makes a site of it; empty but for one's own folders
-	CopyToOwnURL                    string // takes it from an album into one's own files; else empty
+	ReadOnly                        bool   // the user may not change the entry
+	ShareURL                        string // the page that shares the entry; empty in an album
+	NewSiteURL                      string // the page that makes a site of it; only for own folders
+	CopyToOwnURL                    string // copies the entry to the user's own files; only in an album
 
-	// In a list: the folder that it is, and its page, if that is not the first.
+	// ListingURL is the URL of the folder whose listing contains the row. PageNumber is the page of
+	// that listing, or zero for the first page.
 	ListingURL string
 	PageNumber int
 	Selected   bool
 }
 
-// breadcrumb is one step of the way to a folder.
+// breadcrumb is one link in the breadcrumb trail of a folder.
 type breadcrumb struct{ Name, URL string }
 
 func (q *pageRequest) handleFilesPage() error {
@@ -94,7 +95,7 @@ func (q *pageRequest) handleFilesPage() error {
 	return p.renderFolderPage(q.NewForm())
 }
 
-// describeReplication says where the files of a space are.
+// describeReplication says which houses store the files of a space.
 func (p pathRequest) describeReplication(s status.Space) string {
 	switch {
 	case !s.Known:
@@ -117,6 +118,8 @@ func (p pathRequest) describeReplication(s status.Space) string {
 	return p.Translate("kept.houses", "n", len(s.Houses), "houses", p.Translator.JoinList(s.Houses))
 }
 
+// newEntryRow returns the row for a file or folder. If withParent is true, the row names the parent
+// folder.
 func (p pathRequest) newEntryRow(info space.Info, withParent bool) entryRow {
 	l := entryRow{Name: info.Name, DisplayName: collation.DisplayName(info.Name), PageURL: p.urlFor("/files", info.Path), ContentURL: p.urlFor("/get", info.Path), ZipURL: p.urlFor("/zip", info.Path), Kind: "folder",
 		IsDir: info.IsDir, ModifiedText: p.FormatTime(info.ModTime), ReadOnly: !p.fs.CanModify(info.Author)}
@@ -131,7 +134,7 @@ func (p pathRequest) newEntryRow(info space.Info, withParent bool) entryRow {
 	if !info.IsDir {
 		k, known := filetype.FromName(info.Name)
 		l.Size, l.Kind = p.Translator.FormatBytes(info.Size), string(k.Category)
-		if thumbnail.MayHaveThumbnail(info.Name, info.Size) || !known && info.Size > 0 && info.Size <= safeimage.MaxBytes { // what a file without an ending is, only its bytes tell
+		if thumbnail.MayHaveThumbnail(info.Name, info.Size) || !known && info.Size > 0 && info.Size <= safeimage.MaxBytes { // without a known extension, only the content tells the type
 			l.ThumbnailURL = p.urlFor("/small", info.Path) + "?version=" + url.QueryEscape(info.Version.String())
 		}
 	}
@@ -159,18 +162,18 @@ func (p pathRequest) breadcrumbs() []breadcrumb {
 	return list
 }
 
-// fileBody is one file.
+// fileBody is the template data of the page of one file.
 type fileBody struct {
 	entryRow
 	Breadcrumbs      []breadcrumb
-	TextPreview      string // its beginning, of a text
-	PreviewTruncated bool   // Text is not all
-	MediaType        string // media type, if a browser may show it
+	TextPreview      string // the beginning of a text file
+	PreviewTruncated bool   // TextPreview is not the whole file
+	MediaType        string // set only if a browser may display the file
 	Versions         []versionRow
-	MoveTargets      []string // where it can go
-	ParentDir        string   // the folder it is in
+	MoveTargets      []string // folders to which the file can be moved
+	ParentDir        string   // the folder that contains the file
 	Author           string
-	FullScreenURL    string // the page that has it on the whole screen, if it is a photo or a film
+	FullScreenURL    string // the full-screen page of a photo or video
 	Replication      replicationBody
 }
 
@@ -182,7 +185,7 @@ type versionRow struct {
 func (p pathRequest) renderFilePage(info space.Info, f *page.Form) error {
 	dir, _ := space.Split(p.path)
 	body := fileBody{entryRow: p.newEntryRow(info, false), Breadcrumbs: p.breadcrumbs(), ParentDir: dir, Replication: p.buildReplicationBody()}
-	body.Breadcrumbs[len(body.Breadcrumbs)-2].URL += "?at=" + url.QueryEscape(info.Name) // back to where it is in the list
+	body.Breadcrumbs[len(body.Breadcrumbs)-2].URL += "?at=" + url.QueryEscape(info.Name) // link back to the file's position in the listing
 	sniffed := p.sniffContent()
 	if body.Kind = string(sniffed.Kind.Category); sniffed.Kind.CanDisplayInline() {
 		body.MediaType, body.TextPreview, body.PreviewTruncated = sniffed.Kind.MediaType, sniffed.TextPreview, sniffed.Truncated
@@ -207,7 +210,8 @@ func (p pathRequest) renderFilePage(info space.Info, f *page.Form) error {
 	return p.Render("file", page.Page{Title: collation.DisplayName(info.Name), ActiveTab: "files", Form: f, Body: body})
 }
 
-// sniffContent is what the newest version tells, or its name when that cannot be read now.
+// sniffContent detects the type of the file's current version from its content. If the content
+// cannot be read at the moment, it derives the type from the name.
 func (p pathRequest) sniffContent() (s space.SniffResult) {
 	_, name := space.Split(p.path)
 	s.Kind, _ = filetype.FromName(name)
@@ -220,7 +224,8 @@ func (p pathRequest) sniffContent() (s space.SniffResult) {
 	return s
 }
 
-// listMoveTargets lists where a file can be moved to: at most maxMoveTargets folders, the upper ones first.
+// listMoveTargets returns the folders to which a file can be moved. It returns at most
+// maxMoveTargets folders, and prefers those closest to the root.
 func (p pathRequest) listMoveTargets() (list []string, err error) {
 	list = []string{"/"}
 	for i := 0; i < len(list) && len(list) < maxMoveTargets; i++ {
@@ -228,7 +233,7 @@ func (p pathRequest) listMoveTargets() (list []string, err error) {
 		in.path = list[i]
 		infos, err := p.listings.getStale(in)
 		if errors.Is(err, space.ErrNotFound) {
-			continue // removed meanwhile
+			continue // deleted in the meantime
 		}
 		if err != nil {
 			return nil, err

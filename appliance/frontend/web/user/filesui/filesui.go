@@ -1,5 +1,7 @@
-// Package filesui is the pages of people's files: folders, one file with its versions, uploads,
-// downloads, zips, and what was removed. Package web has checked who asks.
+// Package filesui serves the pages for users' files: directory listings, a single file with its
+// versions, uploads, downloads, ZIP archives, and the trash. Files are stored in spaces. A space is
+// a tree of files that belongs to a user, an album or a site. Package web authenticates the
+// requests.
 package filesui
 
 import (
@@ -20,54 +22,60 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Templates are the pages.
+// Templates holds the HTML templates of this package.
 //
 //go:embed templates
 var Templates embed.FS
 
-// SpaceOpener finds the spaces that an account may see.
+// SpaceOpener opens the spaces that an account may see.
 type SpaceOpener interface {
-	// Space returns the account's view of one, space.ErrNotFound when it has none of that name.
+	// Space returns the account's view of the named space. It returns [space.ErrNotFound] if the
+	// account has no space of that name.
 	Space(ctx context.Context, account ident.AccountID, name string) (*space.FS, error)
 }
 
-// AccountLister are the accounts of the circle; *circle.Circle has them.
+// AccountLister lists the accounts of the circle. [circle.Circle] implements it.
 type AccountLister interface {
 	Accounts() ([]circlestate.Account, error)
 }
 
-// StatusReporter say in which houses files are, and which removed ones went to make room; *status.Monitor does.
+// StatusReporter reports which houses store files, and which files were purged from the trash to
+// free space. [status.Monitor] implements it.
 type StatusReporter interface {
 	Report(ctx context.Context) (status.Report, error)
 	EarlyPurgeEvents(owner ident.AccountID, in *i18n.Translator, limit int) ([]status.EventLine, error)
 }
 
-// Config is what the pages stand on. All of it is needed, but for the last group.
+// Config holds the dependencies of the pages. All fields are required, except those in the last
+// group.
 type Config struct {
 	Spaces       SpaceOpener
 	Accounts     AccountLister
 	Status       StatusReporter
 	Trash        trash.Purger
-	MonotonicNow func() time.Time // with a monotonic reading, by which things in memory end
+	MonotonicNow func() time.Time // clock by which data in memory expires
 
-	// Albums are those of the circle; with nil people have their own files alone.
+	// Albums holds the albums of the circle. If it is nil, users have only their own files.
 	Albums *album.Albums
-	// Sites are those of the circle, whose makers see them as folders, too; may be nil.
+	// Sites holds the sites of the circle, which their authors can also browse as folders. It may
+	// be nil.
 	Sites *site.Sites
-	// Thumbnails makes the small pictures of the whole box; with nil the pages have their own.
+	// Thumbnails is the thumbnail generator that the whole box shares. If it is nil, the pages
+	// create their own.
 	Thumbnails *thumbnail.Generator
-	// Uploads are those of the whole box; with nil the pages have their own.
+	// Uploads is the upload tracker that the whole box shares. If it is nil, the pages create their
+	// own.
 	Uploads *upload.Manager
 }
 
-// Pages are the pages. They are safe for concurrent use.
+// Pages serves the file pages. It is safe for concurrent use.
 type Pages struct {
 	cfg      Config
 	uploads  *upload.Manager
 	listings *listingCache
 }
 
-// New returns the pages.
+// New returns the file pages for cfg.
 func New(cfg Config) *Pages {
 	if cfg.Thumbnails == nil {
 		cfg.Thumbnails = thumbnail.New(thumbnail.Config{})
@@ -78,10 +86,10 @@ func New(cfg Config) *Pages {
 	return &Pages{cfg: cfg, uploads: cfg.Uploads, listings: &listingCache{now: cfg.MonotonicNow}}
 }
 
-// Close ends the uploads that are under way.
+// Close aborts the uploads that are in progress.
 func (p *Pages) Close() { p.uploads.Close() }
 
-// Routes lists what people who are logged in may open, and send.
+// Routes returns the handlers that require a logged-in user, keyed by route pattern.
 func (p *Pages) Routes() map[string]page.Handler {
 	return map[string]page.Handler{
 		"GET /files":                        p.wrapHandler((*pageRequest).handleOwnFilesRedirect),
@@ -107,7 +115,7 @@ func (p *Pages) Routes() map[string]page.Handler {
 	}
 }
 
-// pageRequest is one request to these pages.
+// pageRequest is one request to the file pages.
 type pageRequest struct {
 	*Pages
 	*page.Request
@@ -117,11 +125,11 @@ func (p *Pages) wrapHandler(fn func(*pageRequest) error) page.Handler {
 	return func(q *page.Request) error { return fn(&pageRequest{p, q}) }
 }
 
-// userNames gives each account its name.
+// userNames returns the display name of each account.
 func (q *pageRequest) userNames() map[ident.AccountID]string {
 	accounts, err := q.cfg.Accounts.Accounts()
 	if err != nil {
-		return nil // a list without names is still a list
+		return nil // a listing is still useful without user names
 	}
 	return page.DisplayNames(accounts)
 }

@@ -49,8 +49,8 @@ func TestUploadAndDownload(t *testing.T) {
 	wantText(t, body, "Please choose a file first.")
 }
 
-// TestDownload_SupportsVideoSeeking: a film is shown in the page, and a browser gets the part of it that
-// somebody jumps to: the middle, the end, and what is left.
+// TestDownload_SupportsVideoSeeking checks that a video is embedded in its page, and that a browser
+// can request the range that the user seeks to: the middle, the end, or the remainder.
 func TestDownload_SupportsVideoSeeking(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
 	video := strings.Repeat("0123456789", 300_000) // three chunks
@@ -82,7 +82,7 @@ func TestDownload_SupportsVideoSeeking(t *testing.T) {
 	}
 }
 
-// TestFileAction_StaleFormChangesNothing: a page that is old by the time somebody sends it changes nothing,
+// TestFileAction_StaleFormChangesNothing checks that a form from an outdated page changes nothing,
 // and leads to where the file is now.
 func TestFileAction_StaleFormChangesNothing(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
@@ -158,7 +158,8 @@ func TestVersions_ListDownloadAndRestore(t *testing.T) {
 	}
 }
 
-// TestStorageErrors_AreExplainedToUser: what goes wrong below is a sentence, and nothing else.
+// TestStorageErrors_AreExplainedToUser checks that an error from the storage layer is shown as an
+// explanation for users, and never as a Go error.
 func TestStorageErrors_AreExplainedToUser(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
 	w.storeFor("ada").InjectError(space.ErrFull)
@@ -181,8 +182,8 @@ func TestUpload_TruncatedFileIsNotStored(t *testing.T) {
 	}
 }
 
-// TestThumbnail_FallsBackToIcon: a list shows what photos show, and an icon for what cannot be drawn;
-// no browser draws a broken picture.
+// TestThumbnail_FallsBackToIcon checks that a listing has thumbnails for photos, and an icon for a
+// file that has no thumbnail, so that a browser never shows a broken image.
 func TestThumbnail_FallsBackToIcon(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
 	b.upload("/files/ada?do=upload", "files", "sunset.jpg", testJPEG(), "broken.jpg", "\xff\xd8\xff\xe0 no picture", "hens.txt", "red hens")
@@ -213,7 +214,7 @@ func TestThumbnail_FallsBackToIcon(t *testing.T) {
 	}
 }
 
-// findAttrValue returns the value of an attribute that begins so.
+// findAttrValue returns the value of the first attribute whose value starts with prefix.
 func findAttrValue(t *testing.T, body, name, prefix string) string {
 	t.Helper()
 	_, rest, ok := strings.Cut(body, name+prefix)

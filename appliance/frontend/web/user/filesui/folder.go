@@ -15,33 +15,34 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// Bounds of a list.
+// These are the limits of a directory listing.
 const (
-	rowsPerPage      = 200  // on one page
-	maxSearchResults = 5000 // by one search
+	rowsPerPage      = 200
+	maxSearchResults = 5000
 	maxMoveTargets   = 200
 )
 
-// sortOrder is how a list is sorted: what its addresses say, and what a browser remembers.
+// sortOrder is the sort order of a directory listing. Its values appear in URLs and in a cookie.
 type sortOrder string
 
 const (
 	sortByName sortOrder = "name"
-	sortByTime sortOrder = "new"  // the newest first
-	sortBySize sortOrder = "size" // the largest first
+	sortByTime sortOrder = "new"  // newest first
+	sortBySize sortOrder = "size" // largest first
 )
 
 func allSortOrders() []sortOrder { return []sortOrder{sortByName, sortByTime, sortBySize} }
 
-// labelKey is the key of what an order is called.
+// labelKey returns the message key of the order's label.
 func (o sortOrder) labelKey() string {
 	return map[sortOrder]string{sortByName: "files.by.name", sortByTime: "files.by.new", sortBySize: "files.by.size"}[o]
 }
 
-// sortOrderCookie remembers how somebody likes lists, at this browser.
+// sortOrderCookie is the cookie in which a browser remembers the user's preferred sort order.
 const sortOrderCookie = cookie.SortOrderName
 
-// requestedSortOrder is how the list is wanted, or was last time. A choice is remembered for a year.
+// requestedSortOrder returns the sort order that the URL requests, or else the order used last
+// time. It remembers a new choice for a year.
 func (p pathRequest) requestedSortOrder() sortOrder {
 	requested := sortOrder(p.R.URL.Query().Get("by"))
 	last := sortByName
@@ -57,13 +58,14 @@ func (p pathRequest) requestedSortOrder() sortOrder {
 	return requested
 }
 
-// sortListing sorts a list: folders, files, and at the end what computers left for themselves.
+// sortListing sorts a directory listing: folders first, then files, then the junk files that
+// operating systems and programs leave behind.
 func sortListing(list []space.Info, by sortOrder) {
 	type sortKey struct {
 		group         int
-		value         int64 // the larger comes first
+		value         int64 // larger values come first
 		nameRank      int
-		originalIndex int // its place in list, whose elements are too large to be moved about
+		originalIndex int // index in list, whose elements are too large to swap cheaply
 	}
 	ranks := make([]sortKey, len(list))
 	for i, info := range list {
@@ -89,7 +91,7 @@ func sortListing(list []space.Info, by sortOrder) {
 	}
 }
 
-// sortGroup is 0 for folders, 1 for files, 2 for leftovers.
+// sortGroup returns 0 for a folder, 1 for a file, and 2 for a junk file.
 func sortGroup(i space.Info) int {
 	switch {
 	case filetype.IsSystemFile(i.Name):
@@ -100,40 +102,41 @@ func sortGroup(i space.Info) int {
 	return 1
 }
 
-// listingBody is a folder, or what a search found.
+// listingBody is the template data of a directory listing or of search results.
 type listingBody struct {
 	Space, Name, URL, TrashURL string
 	Breadcrumbs                []breadcrumb
 	Entries                    []entryRow
-	JunkEntries                []entryRow   // leftovers, which are folded away
-	RowRenderer                *rowRenderer // writes both
-	Query                      string       // what was searched for
-	MayHaveMoreResults         bool         // there may be more than was found
+	JunkEntries                []entryRow   // junk files, which are shown collapsed
+	RowRenderer                *rowRenderer // renders Entries and JunkEntries
+	Query                      string       // the search query
+	MayHaveMoreResults         bool         // the search may have more matches than it returned
 	Replication                replicationBody
 	SortLinks                  []viewLink
 	PageLinks                  []viewLink
-	RangeText                  string // which lines of how many are here, if not all
-	PageNumber                 int    // this one, if it is not the first
+	RangeText                  string // says which rows are shown, if there are several pages
+	PageNumber                 int    // zero for the first page
 
-	ZipURL, UploadURL string // the addresses that send it as a zip, and that begin an upload
-	// SelectionMode shows boxes to tick; Folders are where what is ticked can go.
+	ZipURL, UploadURL string // the URLs that download the folder and start an upload
+	// SelectionMode is true if the listing shows checkboxes. MoveTargets then lists the folders to
+	// which the selection can be moved.
 	SelectionMode bool
 	MoveTargets   []string
 	CurrentDir    string
 
-	CanShare       bool              // there are albums
-	MatchingAlbums []AlbumLink       // that the search found
-	MatchingSites  []SiteLink        // the same
-	Site           *SiteLink         // whose files these are; else nil
-	NewSiteURL     string            // the page that makes a site: of this folder, or at the top a new one
-	Album          *albumListingInfo // nil for one's own files
-	ReadOnly       bool              // the person may only look
+	CanShare       bool              // the selection can be shared in an album
+	MatchingAlbums []AlbumLink       // albums that match the search
+	MatchingSites  []SiteLink        // sites that match the search
+	Site           *SiteLink         // the site that these files belong to, or nil
+	NewSiteURL     string            // makes a site of this folder, or a new site at the root
+	Album          *albumListingInfo // nil unless the files belong to an album
+	ReadOnly       bool              // the user may only read
 }
 
-// viewLink is one way to look at a list.
+// viewLink is a link to another view of a listing: a sort order or a page.
 type viewLink struct {
 	Text, URL string
-	Current   bool // it is what is shown
+	Current   bool // this view is the one shown
 	Rel       string
 }
 
@@ -194,7 +197,8 @@ func (p pathRequest) buildListingBody() (listingBody, error) {
 	return body, err
 }
 
-// listOrSearch returns a folder, or what a search finds; more says that there may be more.
+// listOrSearch returns the entries of the folder, or the search results if query is not empty. The
+// result more says that the search may have more matches.
 func (p pathRequest) listOrSearch(query string, by sortOrder) (list []space.Info, more bool, err error) {
 	if query == "" {
 		list, err = p.listings.get(p, by)
@@ -205,12 +209,12 @@ func (p pathRequest) listOrSearch(query string, by sortOrder) (list []space.Info
 	return list, more, err
 }
 
-// paginate returns where the page begins that is asked for, by its number or by a name that is
-// on it, and adds the ways to the others.
+// paginate returns the index of the first entry on the requested page, and adds the links to the
+// other pages to body. The request selects a page by its number or by the name of an entry on it.
 func (p pathRequest) paginate(list []space.Info, body *listingBody) (offset int) {
 	params := p.R.URL.Query()
 	last := max(0, len(list)-1) / rowsPerPage
-	current, _ := strconv.Atoi(params.Get("page")) // the first one for nonsense
+	current, _ := strconv.Atoi(params.Get("page")) // an invalid number selects the first page
 	current = min(max(current-1, 0), last)
 	name := params.Get("at")
 	if body.SelectionMode && !params.Has("page") {
@@ -235,7 +239,8 @@ func (p pathRequest) paginate(list []space.Info, body *listingBody) (offset int)
 	return current * rowsPerPage
 }
 
-// pageLinkIndexes is the first page, the last, and those near this one; none when there is one.
+// pageLinkIndexes returns the indexes of the first page, the last page, and the pages near the
+// current one. It returns nil if there is only one page.
 func pageLinkIndexes(current, last int) (list []int) {
 	for n := 0; n <= last && last > 0; n++ {
 		if n == 0 || n == last || n >= current-2 && n <= current+2 {
@@ -245,8 +250,8 @@ func pageLinkIndexes(current, last int) (list []int) {
 	return list
 }
 
-// listingURLWith is the address of this list, seen otherwise: pairs change what the address asks for,
-// and an empty one takes it out.
+// listingURLWith returns the URL of this listing with changed query parameters. The arguments are
+// pairs of name and value, and an empty value removes the parameter.
 func (p pathRequest) listingURLWith(pairs ...string) string {
 	params := url.Values{}
 	for _, name := range []string{"q", "by", "page", "pick", "at"} {

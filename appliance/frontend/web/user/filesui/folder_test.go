@@ -15,7 +15,7 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// writeFiles stores files past the pages, as a program does.
+// writeFiles stores files directly in Ada's space, bypassing the pages as a client would.
 func (w *testEnv) writeFiles(t testing.TB, files map[string]string) {
 	t.Helper()
 	fs, err := w.Space(t.Context(), testAccountID("ada"), "ada")
@@ -31,7 +31,7 @@ func (w *testEnv) writeFiles(t testing.TB, files map[string]string) {
 
 var listedNamePattern = regexp.MustCompile(`<span class="name"><bdi>([^<]*)</bdi>`)
 
-// listedNames returns the names in a list, as they stand.
+// listedNames returns the names in a directory listing, in the order shown.
 func listedNames(body string) (names []string) {
 	for _, m := range listedNamePattern.FindAllStringSubmatch(body, -1) {
 		names = append(names, html.UnescapeString(m[1]))
@@ -39,7 +39,8 @@ func listedNames(body string) (names []string) {
 	return names
 }
 
-// TestListing_PaginationShowsEveryFileOnce: whoever follows the links sees every file once, in the order of people.
+// TestListing_PaginationShowsEveryFileOnce checks that following the "next" links shows every file
+// once, in natural sort order.
 func TestListing_PaginationShowsEveryFileOnce(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
 	files := map[string]string{}
@@ -72,7 +73,8 @@ func TestListing_PaginationShowsEveryFileOnce(t *testing.T) {
 	}
 }
 
-// TestListingCache_RefreshesAfterChange: it is read once for all its pages, and again after any change.
+// TestListingCache_RefreshesAfterChange checks that a large listing is cached once for all its
+// pages, and is read again after any change.
 func TestListingCache_RefreshesAfterChange(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
 	files := map[string]string{}
@@ -91,7 +93,8 @@ func TestListingCache_RefreshesAfterChange(t *testing.T) {
 	}
 }
 
-// TestListing_RemembersSortOrder: a list is sorted as somebody chose, until they choose otherwise.
+// TestListing_RemembersSortOrder checks that a listing keeps the chosen sort order until the user
+// chooses another.
 func TestListing_RemembersSortOrder(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
 	w.writeFiles(t, map[string]string{"b.txt": "12", "a.txt": "1", "c.txt": "123"})
@@ -103,7 +106,8 @@ func TestListing_RemembersSortOrder(t *testing.T) {
 	}
 }
 
-// TestListing_CollapsesJunkFiles: what computers leave stands at the end, behind one word.
+// TestListing_CollapsesJunkFiles checks that junk files are listed at the end, in a collapsed
+// section.
 func TestListing_CollapsesJunkFiles(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
 	w.writeFiles(t, map[string]string{"._photo.txt": "x", "photo.txt": "x", "Thumbs.db": "x", "zoo.txt": "x"})
@@ -115,7 +119,8 @@ func TestListing_CollapsesJunkFiles(t *testing.T) {
 	wantText(t, junk, "2 things that computers left here", "._photo.txt")
 }
 
-// TestListing_BidiOverrideCannotHideExtension: a program does not look like a photo.
+// TestListing_BidiOverrideCannotHideExtension checks that a right-to-left override in a name cannot
+// make a program look like a photo.
 func TestListing_BidiOverrideCannotHideExtension(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
 	w.writeFiles(t, map[string]string{"photo\u202egpj.exe": "x", "صورة.jpg": "x"})
@@ -128,8 +133,8 @@ func TestListing_BidiOverrideCannotHideExtension(t *testing.T) {
 	}
 }
 
-// TestPhoto_RecognizedWithoutExtension: whatever it is called, it is shown, has a small picture, and goes to
-// other computers with an ending.
+// TestPhoto_RecognizedWithoutExtension checks that a photo is displayed, has a thumbnail, and is
+// downloaded with an extension, whatever its name is.
 func TestPhoto_RecognizedWithoutExtension(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
 	w.writeFiles(t, map[string]string{"Opa im Garten": testJPEG(), "IMG_1007.JPG": testJPEG()})
@@ -149,7 +154,8 @@ func TestPhoto_RecognizedWithoutExtension(t *testing.T) {
 	wantText(t, body, "is called “Oma am See” now.")
 }
 
-// TestTextFile_DetectsLegacyEncodings: a text is read as it was written, and told to be what it is.
+// TestTextFile_DetectsLegacyEncodings checks that a text file in a legacy encoding is displayed
+// correctly, and is served unchanged with the right charset.
 func TestTextFile_DetectsLegacyEncodings(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
 	old, err := charmap.Windows1252.NewEncoder().String("Grüße aus Köln, 5 €")
@@ -174,7 +180,7 @@ func TestTextFile_DetectsLegacyEncodings(t *testing.T) {
 	}
 }
 
-// BenchmarkFolder opens a folder of 100,000 photos: as it is read and sorted, and its next page.
+// BenchmarkFolder measures sorting the listing of a folder with 100,000 photos, in each sort order.
 func BenchmarkFolder(b *testing.B) {
 	list := make([]space.Info, 100_000)
 	for i := range list {

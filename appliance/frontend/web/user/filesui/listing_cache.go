@@ -10,20 +10,21 @@ import (
 )
 
 const (
-	minCachedListingSize = 2000        // from how many names on a list is kept
-	maxCachedEntries     = 150_000     // names in all lists that are kept, of some 200 bytes each
-	listingMaxAge        = time.Minute // how long one is right: a box without the space hears of nobody else's changes
+	minCachedListingSize = 2000        // listings with at least this many entries are cached
+	maxCachedEntries     = 150_000     // total over all cached listings, at about 200 bytes each
+	listingMaxAge        = time.Minute // a box without a replica gets no signal of others' changes
 	staleListingMaxAge   = 10 * listingMaxAge
 )
 
-// listingCache keeps the large folders that were read last, sorted: whoever goes through 100,000
-// photos has them read and sorted once, and not for each page. After a change of the space
-// it is read again; but whoever asks roughly, for the folders in it, gets it as it was.
+// listingCache holds the sorted directory listings of the most recently read large folders. When a
+// user pages through 100,000 photos, the folder is read and sorted once rather than for each page.
+// A change in the space makes get read the folder again. Callers that only need the subfolders use
+// getStale, which ignores changes.
 type listingCache struct {
 	now func() time.Time
 
-	mu       sync.Mutex      // guards kept
-	listings []cachedListing // the one used last at the end
+	mu       sync.Mutex      // guards listings
+	listings []cachedListing // the most recently used listing is last
 }
 
 type cachedListing struct {
@@ -48,12 +49,12 @@ type listingKey struct {
 	order       sortOrder
 }
 
-// get returns all that is in a folder. Nobody may change the list.
+// get returns all entries of a folder. The caller must not modify the slice.
 func (l *listingCache) get(p pathRequest, by sortOrder) ([]space.Info, error) {
 	return l.getOrLoad(p, by, cachedListing.isFresh)
 }
 
-// getStale returns all that is in a folder, or was some minutes ago.
+// getStale returns all entries of a folder, possibly as they were some minutes ago.
 func (l *listingCache) getStale(p pathRequest) ([]space.Info, error) {
 	return l.getOrLoad(p, sortByName, func(cachedListing, time.Time) bool { return true })
 }
@@ -63,7 +64,7 @@ func (l *listingCache) getOrLoad(p pathRequest, by sortOrder, isUsable func(cach
 	if k, ok := l.find(key); ok && isUsable(k, l.now()) {
 		return k.entries, nil
 	}
-	changed := p.fs.Changed() // before it is read
+	changed := p.fs.Changed() // subscribe before reading, so that no change is missed
 	list, err := p.fs.List(p.R.Context(), p.path)
 	if err != nil {
 		return nil, err
@@ -104,7 +105,7 @@ func (l *listingCache) entryCount() (n int) {
 	return n
 }
 
-// clear is for whoever has just changed something, and wants to see it.
+// clear empties the cache. Call it after a user has made a change that they expect to see.
 func (l *listingCache) clear() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

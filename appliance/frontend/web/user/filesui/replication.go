@@ -9,15 +9,15 @@ import (
 	"redhen/appliance/health/status"
 )
 
-// replicationBody says in which houses a file is.
+// replicationBody is the template data of the section that says which houses store a file.
 type replicationBody struct {
-	LiveURL           string // the address that keeps this up to date
+	LiveURL           string // URL for live updates of this section
 	StatusKnown       bool
 	SummaryText       string
 	Diagram           template.HTML
 	Houses            []houseCopyRow
-	Replicating       bool // it is on its way to more houses
-	AllCopiesEvicting bool // all its copies are to go
+	Replicating       bool // the space is being copied to more houses
+	AllCopiesEvicting bool // all copies of the space are about to be evicted
 }
 
 type houseCopyRow struct {
@@ -25,8 +25,8 @@ type houseCopyRow struct {
 	HasCopy           bool
 }
 
-// buildReplicationBody says in which houses the space of a place is complete: each of its files is
-// there, too.
+// buildReplicationBody says which houses have a complete copy of the requested space. Each file of
+// the space is then in those houses too.
 func (p pathRequest) buildReplicationBody() (b replicationBody) {
 	b.LiveURL = p.urlFor("/live/where", p.path)
 	r, err := p.cfg.Status.Report(p.R.Context())
@@ -42,7 +42,7 @@ func (p pathRequest) buildReplicationBody() (b replicationBody) {
 	case slices.Contains(broken, strings.TrimPrefix(p.path, "/")):
 		b.SummaryText = p.Translate("where.lost")
 		return b
-	case len(broken) > 0 && len(r.Houses) == 1: // nothing is on its way
+	case len(broken) > 0 && len(r.Houses) == 1: // with one house, no repair is coming
 		b.SummaryText = p.Translate("where.others-lost")
 		return b
 	}
@@ -50,7 +50,7 @@ func (p pathRequest) buildReplicationBody() (b replicationBody) {
 	if b.SummaryText = p.describeReplication(s); !ok {
 		b.SummaryText = p.Translate("kept.unknown")
 		return b
-	} else if !s.Known { // without a leader, the status line knows most
+	} else if !s.Known { // without a leader, the status summary has the most information
 		summary := r.SummaryFor(p.Translator, p.spaceName, false)
 		b.SummaryText = strings.TrimSpace(summary.Text + " " + summary.Note)
 		return b
@@ -65,7 +65,8 @@ func (p pathRequest) buildReplicationBody() (b replicationBody) {
 	return b
 }
 
-// houseCopyRow says whether a house has a space; false for one that is not to have it.
+// newHouseCopyRow returns the row that says whether house h has a copy of s. It returns false for a
+// house that is not meant to have one.
 func (p pathRequest) newHouseCopyRow(s status.Space, h status.House) (houseCopyRow, bool) {
 	if slices.Contains(s.Houses, h.Name) {
 		return houseCopyRow{h.Name, p.Translate("where.has"), true}, true
@@ -87,7 +88,8 @@ func (q *pageRequest) handleLiveSpaceReplication() error {
 	return q.serveLiveReplication("files", "kept")
 }
 
-// serveLiveReplication keeps the part of a page up to date that says where things are.
+// serveLiveReplication serves live updates of the replication section, which is the given part of
+// the named template.
 func (q *pageRequest) serveLiveReplication(name, part string) error {
 	p, err := q.resolvePath()
 	if err != nil {

@@ -14,18 +14,23 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// The protocol of uploads in pieces, for the script of the pages; without it the
-// same form sends everything at once. Small files come in bundles: see member. All answers are JSON.
+// uploadResponse is the JSON response to every request of the resumable upload protocol. The page's
+// script uses this protocol. Without the script, the same form sends everything in one request.
+// Small files are sent in bundles; see bundleEntry.
 //
-//	POST /upload/SPACE/PATH?size=N&modified=MS   begins, or finds what is under way: {"id", "at"}; files that are
-//	                                             alike in all that differ by &key=…
-//	POST /upload/SPACE/PATH?folder=1             makes a folder, and those above it: {"begin"}, where to send what is in it
-//	GET  /uploads/ID                             how far it is: {"id", "at", "done"}
-//	PUT  /uploads/ID?at=N                        bytes from N on; 409 when N is not where it is
-//	POST /uploads/ID/stop                        gives it up
-//	POST /files/SPACE/FOLDER?do=uploaded         ids of finished ones: the page that says what became of them
+//   - POST /upload/SPACE/PATH?size=N&modified=MS starts an upload or finds one that is in progress,
+//     and returns {"id", "at"}. The parameter &key=… distinguishes files that agree in all of these
+//     values.
+//   - POST /upload/SPACE/PATH?folder=1 creates a folder and its parents. It returns {"begin"}, the
+//     URL at which uploads into the folder start.
+//   - GET /uploads/ID returns the progress as {"id", "at", "done"}.
+//   - PUT /uploads/ID?at=N sends the bytes from offset N. The status is 409 if N is not the current
+//     offset.
+//   - POST /uploads/ID/stop aborts the upload.
+//   - POST /files/SPACE/FOLDER?do=uploaded takes the IDs of finished uploads, and leads to the page
+//     that shows their outcome.
 //
-// What went wrong comes as {"why"}: a sentence; with "again" when it is worth trying.
+// An error is returned as a sentence in {"why"}, together with "again" if a retry may succeed.
 type uploadResponse struct {
 	ID                 string `json:"id,omitempty"`
 	FolderUploadURL    string `json:"begin,omitempty"`
@@ -34,21 +39,21 @@ type uploadResponse struct {
 	Copies             int    `json:"kept,omitempty"`
 	ErrorText          string `json:"why,omitempty"`
 	Retry              bool   `json:"again,omitempty"`
-	ThumbnailUploadURL string `json:"draw,omitempty"` // see Inbox
+	ThumbnailUploadURL string `json:"draw,omitempty"` // see UploadTarget
 
-	Files []bundleEntryResult `json:"files,omitempty"` // of a bundle
+	Files []bundleEntryResult `json:"files,omitempty"` // set for a bundle
 }
 
 func (q *pageRequest) writeUploadResponse(code int, a uploadResponse) error {
 	q.W.Header().Set("Content-Type", "application/json")
 	q.W.WriteHeader(code)
 	if err := json.NewEncoder(q.W).Encode(a); err != nil {
-		return nil // the browser left
+		return nil // the client has disconnected
 	}
 	return nil
 }
 
-// writeUploadState answers for an upload, or for what went wrong with it.
+// writeUploadState responds with the state of an upload, or with its error.
 func (q *pageRequest) writeUploadState(id string, st upload.Progress, err error) error {
 	a := uploadResponse{ID: id, Offset: st.Offset, Done: st.Done, Copies: st.Result.Copies}
 	switch {
@@ -69,7 +74,8 @@ func (q *pageRequest) writeUploadState(id string, st upload.Progress, err error)
 	return q.writeUploadResponse(explanation.Status, a)
 }
 
-// explainUploadError says why an upload went wrong, and logs what nobody can explain.
+// explainUploadError returns the user-facing explanation of an upload error, and logs errors that
+// have no explanation.
 func (q *pageRequest) explainUploadError(err error) space.UserError {
 	explanation := space.ExplainErrorIn(q.Translator, err)
 	if explanation.Status == http.StatusInternalServerError {
@@ -78,19 +84,19 @@ func (q *pageRequest) explainUploadError(err error) space.UserError {
 	return explanation
 }
 
-// uploadFileStore is a file on its way to its place.
+// uploadFileStore is the [upload.Store] that stores one uploaded file at its destination.
 type uploadFileStore struct {
 	*space.FS
 	path          string
 	modified      time.Time
-	uploadTarget  *UploadTarget        // if not nil, it says where the name of path goes
-	createParents bool                 // the folders of path are made if they are missing
-	folders       *space.FolderCreator // of the files that come with it
+	uploadTarget  *UploadTarget        // if not nil, chooses the folder, and path supplies only the name
+	createParents bool                 // create the missing parent folders of path
+	folders       *space.FolderCreator // shared with the other files of the same upload
 }
 
 var _ upload.Store = uploadFileStore{}
 
-// CreateFile implements upload.Store.
+// CreateFile implements [upload.Store].
 func (a uploadFileStore) CreateFile(ctx context.Context, c manifest.Content) (space.WriteResult, error) {
 	if a.uploadTarget == nil && !a.createParents {
 		return a.AddUnique(ctx, a.path, c, a.modified)
@@ -139,18 +145,18 @@ func (p pathRequest) beginFileUpload() error {
 	if err != nil || size < 0 {
 		return q.writeUploadError(space.ErrUploadTruncated)
 	}
-	if err := p.checkUploadDestination(); err != nil { // better now than after all of it was sent
+	if err := p.checkUploadDestination(); err != nil { // fail before the whole file has been sent
 		return q.writeUploadError(err)
 	}
 	f := upload.FileSpec{Owner: q.User.Account, Space: p.spaceName, Path: p.path, Size: size, Key: q.R.FormValue("key")}
 	a := uploadFileStore{FS: p.fs, path: p.path, uploadTarget: p.uploadTarget, folders: p.fs.NewFolderCreator()}
 	if p.uploadTarget != nil {
-		f.Space = "" // it is no upload to that path
+		f.Space = "" // this is not an upload to that path in the space
 	}
 	if ms, err := strconv.ParseInt(q.R.FormValue("modified"), 10, 64); err == nil && ms != 0 {
 		f.ModTimeMillis, a.modified = ms, time.UnixMilli(ms)
 	}
-	uploadCtx := context.WithoutCancel(q.R.Context()) // until Run ends
+	uploadCtx := context.WithoutCancel(q.R.Context()) // the upload outlives this request
 	id, at, err := q.uploads.Begin(uploadCtx, f, a)
 	if err == nil {
 		err = p.fs.CheckFreeSpace(q.R.Context(), size-at)
@@ -161,7 +167,8 @@ func (p pathRequest) beginFileUpload() error {
 	return q.writeUploadState(id, upload.Progress{Offset: at}, err)
 }
 
-// checkUploadDestination reports why nothing can be put where a path leads to.
+// checkUploadDestination returns an error if no file can be stored at the requested path, for
+// example because the parent folder is missing.
 func (p pathRequest) checkUploadDestination() error {
 	dir, name := space.Split(p.path)
 	if name == "" {
@@ -202,28 +209,29 @@ func (q *pageRequest) handleAbortUpload() error {
 	return q.writeUploadState(id, upload.Progress{}, err)
 }
 
-// uploadIdleTimeout is how long a piece waits for its next bytes. A phone that was locked says no
-// good-bye, and comes again with the same piece.
+// uploadIdleTimeout is how long a request waits for the next bytes of its body. A phone that gets
+// locked does not close its connection, and later sends the same piece again.
 const uploadIdleTimeout = 15 * time.Second
 
-// idleTimeoutReader ends when nothing comes for too long.
+// idleTimeoutReader is a request body whose reads fail after uploadIdleTimeout without data.
 type idleTimeoutReader struct {
 	io.Reader
 	controller *http.ResponseController
 }
 
-// Read reads on.
+// Read reads from the body, with a new deadline for each call.
 func (b *idleTimeoutReader) Read(p []byte) (int, error) {
-	_ = b.controller.SetReadDeadline(time.Now().Add(uploadIdleTimeout)) // not every test has a line
+	_ = b.controller.SetReadDeadline(time.Now().Add(uploadIdleTimeout)) // some tests have no real connection
 	n, err := b.Reader.Read(p)
 	if err != nil {
-		_ = b.controller.SetReadDeadline(time.Time{}) // the server listens on, for the browser's leaving
+		_ = b.controller.SetReadDeadline(time.Time{}) // the server keeps reading, to detect a disconnect
 	}
 	return n, err
 }
 
-// handleUploadsFinished says what became of uploads in pieces, as of those in a form. Of very many, and after a start, the box
-// does not know all: it is told how many were sent, or how many more.
+// handleUploadsFinished reports the outcome of resumable uploads, in the same way as for files sent
+// in a form. The box does not remember all uploads if there were very many or if it has restarted.
+// The form therefore says how many files were sent in total, or how many more.
 func (p pathRequest) handleUploadsFinished() error {
 	f, err := p.ParseForm()
 	if err != nil {
@@ -235,7 +243,7 @@ func (p pathRequest) handleUploadsFinished() error {
 			u.addFile(p, a)
 		}
 	}
-	more, _ := strconv.Atoi(f.Get("more")) // what is no number counts as none
+	more, _ := strconv.Atoi(f.Get("more")) // an invalid number counts as zero
 	sent, _ := strconv.Atoi(f.Get("sent"))
 	if u.newCount > 0 {
 		u.newCount += max(0, more, sent-u.newCount-u.duplicateCount)
@@ -257,7 +265,7 @@ func (p pathRequest) handleUploadsFinished() error {
 		return p.respondViaTarget(&u)
 	}
 	if u.isEmpty() {
-		p.Redirect(p.urlFor("/files", p.path)) // it was stopped, or had nothing but folders
+		p.Redirect(p.urlFor("/files", p.path)) // the upload was stopped, or had only folders
 		return nil
 	}
 	return p.redirectToFolder(p.path, u.flashMessage(p))

@@ -12,7 +12,8 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// sendUploadRequest sends a piece as the script of the pages does.
+// sendUploadRequest sends a request of the resumable upload protocol, as the page's script does,
+// and decodes the response.
 func (b *testBrowser) sendUploadRequest(method, path, body string) (a uploadResponse, code int) {
 	b.t.Helper()
 	r := httptest.NewRequest(method, path, strings.NewReader(body))
@@ -26,8 +27,8 @@ func (b *testBrowser) sendUploadRequest(method, path, body string) (a uploadResp
 	return a, res.StatusCode
 }
 
-// TestResumableUpload_ResumesAtOffset: a large file arrives in pieces, goes on after a broken line, and
-// the page says what became of it.
+// TestResumableUpload_ResumesAtOffset checks that a large file arrives in pieces, that the upload
+// resumes after an interruption, and that the page reports the outcome.
 func TestResumableUpload_ResumesAtOffset(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
 	video := strings.Repeat("a film about hens ", 200_000)
@@ -59,8 +60,8 @@ func TestResumableUpload_ResumesAtOffset(t *testing.T) {
 	}
 }
 
-// TestResumableUpload_RejectsInvalidRequests: nobody goes on with somebody else's upload, and what cannot
-// be stored is said in words.
+// TestResumableUpload_RejectsInvalidRequests checks that a user cannot continue another user's
+// upload, and that an upload which cannot be stored gets an explanation.
 func TestResumableUpload_RejectsInvalidRequests(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
 	a, _ := b.sendUploadRequest("POST", "/upload/ada/x.txt?size=5", "")
@@ -87,7 +88,7 @@ func TestResumableUpload_RejectsInvalidRequests(t *testing.T) {
 	}
 }
 
-// TestClose_AbortsUploads: no store is left running when the box stops.
+// TestClose_AbortsUploads checks that no upload keeps running when the box stops.
 func TestClose_AbortsUploads(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
 	a, _ := b.sendUploadRequest("POST", "/upload/ada/x.txt?size=5", "")
@@ -100,7 +101,7 @@ func TestClose_AbortsUploads(t *testing.T) {
 	}
 }
 
-// truncatedBody is a body that never ends.
+// truncatedBody is a request body whose reads fail as if the connection had been cut.
 type truncatedBody struct{}
 
 func (truncatedBody) Read([]byte) (int, error) { return 0, io.ErrUnexpectedEOF }

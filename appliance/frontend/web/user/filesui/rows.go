@@ -9,19 +9,22 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// rowRenderer writes the lines of a list for files.html. Package template would take ten times as long for them as for all the rest of the page.
+// rowRenderer renders the rows of a directory listing for files.html. Package template would take
+// ten times as long for the rows as for the rest of the page.
 type rowRenderer struct {
 	req       *page.Request
-	iconCache map[string]string // by kind
+	iconCache map[string]string // rendered icons by file kind
 	out       strings.Builder
 	err       error
 }
 
-// trustedHTML is HTML of ours, with {} where a text goes: between elements, or in an attribute within double quotes.
-// Only constants are of this type, so nothing that people wrote is.
+// trustedHTML is trusted HTML with a {} placeholder for each text. A placeholder must stand between
+// elements or in a double-quoted attribute. Only constants have this type, so user input never
+// does.
 type trustedHTML string
 
-// writeHTML writes markup, with texts that stay text. Addresses are escaped as such before, and begin with a path of ours.
+// writeHTML writes m with its placeholders replaced by the HTML-escaped texts. URLs among the texts
+// must already be URL-escaped, and must start with a local path.
 func (r *rowRenderer) writeHTML(m trustedHTML, texts ...string) {
 	rest := string(m)
 	for _, text := range texts {
@@ -33,12 +36,12 @@ func (r *rowRenderer) writeHTML(m trustedHTML, texts ...string) {
 	r.out.WriteString(rest)
 }
 
-// RenderEntries returns lines that lead to their files, each with its menu.
+// RenderEntries returns the HTML of rows that link to their files, each with its action menu.
 func (r *rowRenderer) RenderEntries(entries []entryRow) (template.HTML, error) {
 	return r.renderRows(entries, r.writeEntry)
 }
 
-// RenderCheckboxes returns lines with a box to tick.
+// RenderCheckboxes returns the HTML of rows that have a checkbox.
 func (r *rowRenderer) RenderCheckboxes(entries []entryRow) (template.HTML, error) {
 	return r.renderRows(entries, r.writeCheckboxRow)
 }
@@ -47,7 +50,7 @@ func (r *rowRenderer) renderRows(entries []entryRow, write func(*entryRow)) (tem
 	r.out.Reset()
 	for i := range entries {
 		if write(&entries[i]); i == 0 {
-			r.out.Grow(r.out.Len() * len(entries)) // the others are about as long
+			r.out.Grow(r.out.Len() * len(entries)) // the other rows have about the same length
 		}
 	}
 	return template.HTML(r.out.String()), r.err
@@ -118,7 +121,7 @@ func (r *rowRenderer) writeCheckboxRow(l *entryRow) {
 	r.writeHTML(`<span class="name"><bdi>{}</bdi></span><span class="soft">{}</span></label></li>`+"\n", l.DisplayName, l.sizeAndTime())
 }
 
-// writeIcon writes what the template of that name does.
+// writeIcon writes the icon and thumbnail of a row. Its output matches that of the template "face".
 func (r *rowRenderer) writeIcon(l *entryRow) {
 	icon, cached := r.iconCache[l.Kind]
 	if !cached && r.err == nil {
@@ -140,7 +143,8 @@ func (l *entryRow) sizeAndTime() string {
 	return l.Size + l.ModifiedText
 }
 
-// deleteURL is the address that removes it, and leads back to its page of the list.
+// deleteURL returns the URL that deletes the entry and then redirects to the same page of the
+// listing.
 func (l *entryRow) deleteURL() string {
 	if l.PageNumber == 0 {
 		return l.PageURL + "?do=remove"

@@ -11,7 +11,8 @@ import (
 	"golang.org/x/net/html"
 )
 
-// flattenHTML returns what a browser makes of HTML: elements, attributes and texts, in their order.
+// flattenHTML parses HTML as a browser does, and returns its elements, attributes and texts in
+// document order.
 func flattenHTML(t *testing.T, text string) (seen []string) {
 	doc, err := html.Parse(strings.NewReader(text))
 	if err != nil {
@@ -30,7 +31,8 @@ func injectionFileNames() []string {
 	return []string{`"><script>alert(1)<`, `' onfocus='x`, `&lt;&amp &#x3c;`, `{} {name}`, `<!--`, `javascript:x?a=b&do=remove#c+%41`}
 }
 
-// Whatever stands in any field of a line, the page is that of a harmless word, with the text in its places.
+// TestRowRenderer_EscapesAllFields checks that no field of a row can inject HTML. A hostile text
+// must produce the same document as a harmless word, with the text in place of the word.
 func TestRowRenderer_EscapesAllFields(t *testing.T) {
 	w, _ := newEnvWithBrowser(t)
 	write := func(s string) []string {

@@ -8,13 +8,15 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// SiteLink leads to a site: its makers to its page, and others to the site itself.
+// SiteLink is a link to a site. For the site's authors it leads to the management page, and for
+// other users to the site itself.
 type SiteLink struct{ Title, URL, Description string }
 
-// NewSiteLink returns that of a site, with nothing About it.
+// NewSiteLink returns the link to a site's management page, with an empty Description.
 func NewSiteLink(s site.Site) SiteLink { return SiteLink{Title: s.Title, URL: "/site/" + s.Name} }
 
-// findSiteLink returns the site that a space is, nil for any other.
+// findSiteLink returns the link to the site that is stored in the named space. It returns nil if
+// the space is not a site.
 func (p *Pages) findSiteLink(name string) *SiteLink {
 	if p.cfg.Sites == nil {
 		return nil
@@ -26,10 +28,11 @@ func (p *Pages) findSiteLink(name string) *SiteLink {
 	return new(NewSiteLink(s))
 }
 
-// isPersonalSpace reports whether they are the person's own files.
+// isPersonalSpace reports whether the request is for the user's own files, rather than for an album
+// or a site.
 func (p pathRequest) isPersonalSpace() bool { return p.album == nil && p.site == nil }
 
-// searchSites returns the sites that a search finds by their titles, of those that whoever asks sees.
+// searchSites returns the sites that the current user may see and whose titles match query.
 func (p *Pages) searchSites(q *page.Request, query string) (list []SiteLink, _ error) {
 	if p.cfg.Sites == nil || query == "" {
 		return nil, nil
@@ -44,12 +47,14 @@ func (p *Pages) searchSites(q *page.Request, query string) (list []SiteLink, _ e
 	return list, err
 }
 
-// DescribeSpaceCopies says in which houses a space is complete. "/live/kept/NAME" keeps that up to date.
+// DescribeSpaceCopies says which houses have a complete copy of the named space. The route
+// "/live/kept/NAME" serves live updates of this text.
 func (p *Pages) DescribeSpaceCopies(q *page.Request, name string) string {
 	return pathRequest{pageRequest: &pageRequest{p, q}, spaceName: name, path: "/"}.buildReplicationBody().SummaryText
 }
 
-// newSiteURL is the page that makes a site of this folder, or at the top a new one; empty where none is made.
+// newSiteURL returns the URL of the page that makes a site of this folder or, for the root folder,
+// a new site. It returns an empty string if no site can be made here.
 func (p pathRequest) newSiteURL() string {
 	switch {
 	case p.cfg.Sites == nil || !p.isPersonalSpace():

@@ -28,7 +28,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// testEnv is the pages over spaces in memory, with no circle around them.
+// testEnv runs the file pages on in-memory spaces, without a circle.
 type testEnv struct {
 	t      testing.TB
 	pages  *Pages
@@ -36,7 +36,7 @@ type testEnv struct {
 	stores map[string]*spacetest.Store
 }
 
-// newEnvWithBrowser returns a new world, and a browser at which Ada is logged in.
+// newEnvWithBrowser returns a new test environment, and a browser in which Ada is logged in.
 func newEnvWithBrowser(t *testing.T) (*testEnv, *testBrowser) {
 	t.Helper()
 	w := &testEnv{t: t, stores: map[string]*spacetest.Store{}}
@@ -46,7 +46,7 @@ func newEnvWithBrowser(t *testing.T) (*testEnv, *testBrowser) {
 	w.site, err = page.New(page.Config{
 		Circle: w, HostNames: func() []string { return nil }, PublicDomain: func() string { return "" },
 		Logger: slog.New(slog.DiscardHandler), Now: time.Now, MonotonicNow: time.Now, Languages: i18n.Languages(),
-	}, Templates, os.DirFS("../..")) // web has the page that says what went wrong
+	}, Templates, os.DirFS("../..")) // package web has the template of the error page
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,12 +85,12 @@ func (w *testEnv) storeFor(name string) *spacetest.Store {
 	return s
 }
 
-// testBrowser is that of somebody who is logged in: it keeps cookies and follows redirects.
+// testBrowser is the browser of a logged-in user. It stores cookies and follows redirects.
 type testBrowser struct {
 	t           testing.TB
 	server      *http.ServeMux
 	cookies     map[string]string
-	currentPath string // where it is
+	currentPath string // URL of the last request
 }
 
 func (w *testEnv) newBrowser(login string) *testBrowser {
@@ -118,7 +118,8 @@ func (b *testBrowser) do(r *http.Request) *http.Response {
 	return res
 }
 
-// doAndFollow returns the text and the status of the page that a request leads to.
+// doAndFollow sends r and follows redirects. It returns the body and the status code of the final
+// page.
 func (b *testBrowser) doAndFollow(r *http.Request) (string, int) {
 	b.currentPath = r.RequestURI
 	res := b.do(r)
@@ -146,7 +147,7 @@ func (b *testBrowser) readBody(res *http.Response) string {
 	return string(text)
 }
 
-// post sends a form as a browser does, and returns the page that follows.
+// post submits a form as a browser does, and returns the resulting page.
 func (b *testBrowser) post(path string, pairs ...string) (string, int) {
 	values := url.Values{}
 	for i := 0; i+1 < len(pairs); i += 2 {
@@ -155,7 +156,7 @@ func (b *testBrowser) post(path string, pairs ...string) (string, int) {
 	return b.postRaw(path, "application/x-www-form-urlencoded", strings.NewReader(values.Encode()))
 }
 
-// upload sends files, given as pairs of name and content.
+// upload uploads files, which are given as pairs of name and content.
 func (b *testBrowser) upload(path, field string, pairs ...string) (string, int) {
 	var body bytes.Buffer
 	mw := multipart.NewWriter(&body)
@@ -170,7 +171,7 @@ func (b *testBrowser) upload(path, field string, pairs ...string) (string, int) 
 	return b.postRaw(path, mw.FormDataContentType(), &body)
 }
 
-// wantText reports what a page lacks of what it should say.
+// wantText reports a test error for each of the texts that the page does not contain.
 func wantText(t *testing.T, body string, wants ...string) {
 	t.Helper()
 	for _, want := range wants {
@@ -184,6 +185,6 @@ func wantText(t *testing.T, body string, wants ...string) {
 
 func testJPEG() string {
 	var b strings.Builder
-	jpeg.Encode(&b, image.NewGray(image.Rect(0, 0, 480, 320)), nil) // into memory it never fails
+	jpeg.Encode(&b, image.NewGray(image.Rect(0, 0, 480, 320)), nil) // never fails, because it writes to memory
 	return b.String()
 }

@@ -13,12 +13,12 @@ import (
 )
 
 const (
-	thumbnailSize    = 128              // of a small picture in a list, in pixels
-	thumbnailTimeout = 15 * time.Second // how long one may take to be made
+	thumbnailSize    = 128              // width and height of a thumbnail in a listing, in pixels
+	thumbnailTimeout = 15 * time.Second // limit for generating one thumbnail
 )
 
-// handleThumbnail answers with the small picture of a file. Whatever is in the way, there is an icon:
-// a list has no broken pictures.
+// handleThumbnail responds with the thumbnail of a file. If no thumbnail can be generated, for
+// whatever reason, it responds with an icon, so that a listing has no broken images.
 func (q *pageRequest) handleThumbnail() error {
 	p, err := q.resolvePath()
 	if err != nil {
@@ -33,12 +33,12 @@ func (q *pageRequest) handleThumbnail() error {
 	}
 	defer file.Close()
 	h := q.W.Header()
-	h.Set("Cache-Control", "private, max-age=2592000, immutable") // its address names the version
+	h.Set("Cache-Control", "private, max-age=2592000, immutable") // the URL includes the file's version
 	h.Set("Content-Type", "image/jpeg")
 	b, err := q.cfg.Thumbnails.Generate(ctx, file, thumbnail.Size{Width: thumbnailSize, Height: thumbnailSize, Crop: true})
 	if err != nil {
 		class, final := iconClassOf(file, errors.Is(err, thumbnail.ErrNoThumbnail))
-		if !final { // it may be there later
+		if !final { // a thumbnail may become available later
 			h.Set("Cache-Control", "no-store")
 		}
 		h.Set("Content-Type", "image/svg+xml")
@@ -47,11 +47,12 @@ func (q *pageRequest) handleThumbnail() error {
 		}
 	}
 	q.W.WriteHeader(http.StatusOK)
-	q.W.Write(b) // the browser may have left
+	q.W.Write(b) // fails only if the client has disconnected
 	return nil
 }
 
-// renderIconSVG is the drawing of a class as a picture of its own, where it covers that in the list.
+// renderIconSVG returns the icon of a file class as a standalone SVG image, positioned to cover the
+// inline icon in the listing.
 func (q *pageRequest) renderIconSVG(c filetype.Category) ([]byte, error) {
 	inline, err := q.RenderFragment("files", "icon-kind", string(c))
 	const head = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="-1.4 -1.4 34.8 34.8"><style>` +
@@ -61,8 +62,9 @@ func (q *pageRequest) renderIconSVG(c filetype.Category) ([]byte, error) {
 	return []byte(head + shapes), err
 }
 
-// iconClassOf tells which icon stands for a file: by its bytes if it will never have a picture,
-// which is final, else by its name.
+// iconClassOf returns the file class whose icon represents a file. If the file can never have a
+// thumbnail, the class is detected from the content and is final. Otherwise it is derived from the
+// name.
 func iconClassOf(file *space.File, noThumbnail bool) (c filetype.Category, final bool) {
 	if noThumbnail {
 		if kind, err := file.DetectKind(); err == nil {

@@ -13,25 +13,29 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// trashBody is what can come back.
+// trashBody is the template data of the trash page, which lists what can be restored.
 type trashBody struct {
 	Space, FilesURL, RestoreURL string
 	Entries                     []trashRow
 	NextPageURL                 string
 	URL, RootTitle              string
-	CanPurge                    bool               // is offered
-	PurgeBlockedReason          string             // why nothing can be removed for good
-	AutoPurgeEvents             []status.EventLine // for room, the latest first
+	CanPurge                    bool               // permanent deletion is offered
+	PurgeBlockedReason          string             // why nothing can be deleted permanently
+	AutoPurgeEvents             []status.EventLine // purges that freed space, newest first
 }
 
-// maxAutoPurgeEvents is how many lines of the diary the page repeats.
+// maxAutoPurgeEvents is the number of events from the event log that the trash page shows.
 const maxAutoPurgeEvents = 5
 
+// trashRow is one file or folder in the trash.
 type trashRow struct {
 	entryRow
 	NodeID, DeletedAt, DeletedBy string
-	FromRejectedWrite            bool
-	PurgedFileCount              int
+	// FromRejectedWrite is true if the entry holds the content of a rejected write, and was never
+	// in the file tree.
+	FromRejectedWrite bool
+	// PurgedFileCount is the number of files in a folder that were purged to free space.
+	PurgedFileCount int
 }
 
 func (q *pageRequest) handleTrashPage() error {
@@ -63,7 +67,8 @@ func (q *pageRequest) handleTrashPage() error {
 	return q.Render("removed", page.Page{Title: q.Translate("removed.title"), ActiveTab: "files", Body: body, Wide: true})
 }
 
-// describePurgeBlocker says whose boxes must be updated before anything is removed for good; empty: nobody's.
+// describePurgeBlocker says whose boxes must be updated before anything can be deleted permanently.
+// It returns an empty string if all boxes are up to date.
 func (q *pageRequest) describePurgeBlocker() (string, error) {
 	names, err := q.DescribeOutdatedBoxes(q.Request)
 	if len(names) == 0 {
@@ -72,7 +77,8 @@ func (q *pageRequest) describePurgeBlocker() (string, error) {
 	return q.Translate("removed.old", "n", len(names), "boxes", q.Translator.JoinList(names)), nil
 }
 
-// purgeConfirmBody is the question before something is removed for good.
+// purgeConfirmBody is the template data of the page that asks for confirmation before a permanent
+// deletion.
 type purgeConfirmBody struct {
 	Names, Text, FreedSpaceText     string
 	OtherReferences                 []remainingReference
@@ -80,10 +86,12 @@ type purgeConfirmBody struct {
 	ChangedSincePreview             bool
 }
 
-// remainingReference is an album or a link, and what can be done about it.
+// remainingReference is an album or a share link through which the files are still visible, with
+// the action that the user can take about it.
 type remainingReference struct{ Text, ActionLabel, Key string }
 
-// handlePurge asks whether one removed thing, or all, shall go for good, and takes the yes.
+// handlePurge asks whether to delete one entry of the trash, or all entries, permanently. It also
+// handles the confirmation.
 func (q *pageRequest) handlePurge() error {
 	p, err := q.resolvePath()
 	node := catalog.Root
@@ -96,7 +104,7 @@ func (q *pageRequest) handlePurge() error {
 	preview, err := q.cfg.Trash.Preview(q.R.Context(), q.User.Account, p.spaceName, node)
 	switch {
 	case errors.Is(err, space.ErrBoxOutdated):
-		q.Redirect(p.urlFor("/removed", "")) // it says whose
+		q.Redirect(p.urlFor("/removed", "")) // that page says whose boxes are outdated
 	case errors.Is(err, space.ErrNotFound):
 		q.RedirectFlash(p.urlFor("/removed", ""), page.Flash{Text: q.Translate("forgood.gone")})
 	case err != nil:
@@ -109,6 +117,8 @@ func (q *pageRequest) handlePurge() error {
 	return nil
 }
 
+// purgeIfConfirmed deletes the entries permanently. It asks for confirmation again if they have
+// changed since the user saw the question.
 func (p pathRequest) purgeIfConfirmed(preview *trash.PurgePreview) error {
 	f, err := p.ParseForm()
 	if err != nil {
@@ -170,7 +180,7 @@ func (p pathRequest) listRemainingReferences(preview *trash.PurgePreview) (list 
 	return list
 }
 
-// summarizeNames names the first few of a list, and counts the rest.
+// summarizeNames names the first five elements of a list and counts the rest.
 func summarizeNames[T any](p pathRequest, list []T, name func(T) string) string {
 	var names []string
 	for _, item := range list[:min(len(list), 5)] {

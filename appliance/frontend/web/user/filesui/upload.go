@@ -11,27 +11,28 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// Of the files of one upload so many are remembered, and of so many something is said by name.
+// These constants limit how many files of one upload are remembered, and how many messages about
+// individual files are shown.
 const (
 	maxRememberedFiles = 10_000
 	maxUploadMessages  = 100
 )
 
-// uploadSummary is what became of the files of one upload.
+// uploadSummary collects the outcome of the files of one upload.
 type uploadSummary struct {
-	newCount        int // files that are new
-	duplicateCount  int // files that were here already, with the same bytes
-	minCopies       int // the fewest houses
+	newCount        int // number of new files
+	duplicateCount  int // number of files that already existed with the same content
+	minCopies       int // the smallest number of houses that store one of the files
 	lastName        string
 	files           []space.Info
-	newPaths        map[string]bool     // of those that are new
-	renamed         []space.WriteResult // those whose name something else has
+	newPaths        map[string]bool     // newPaths of the new files
+	renamed         []space.WriteResult // files that got another name because theirs was taken
 	messages        []string
-	omittedMessages int // lines that were too many
+	omittedMessages int // messages beyond maxUploadMessages
 	hasFailures     bool
 }
 
-// handleFormUpload stores the files of a form in a folder, as they arrive.
+// handleFormUpload stores the files of a multipart form in a folder, as they arrive.
 func (p pathRequest) handleFormUpload() error {
 	if err := p.fs.CheckFreeSpace(p.R.Context(), p.R.ContentLength); err != nil {
 		return err
@@ -64,20 +65,22 @@ func (p pathRequest) handleFormUpload() error {
 	return p.redirectToFolder(p.path, u.flashMessage(p))
 }
 
-// countingBody counts what is yet to come of a form: its files have no lengths of their own.
+// countingBody is a request body that counts the bytes still to be read. The files in a multipart
+// form have no lengths of their own.
 type countingBody struct {
 	io.ReadCloser
 	remaining int64
 }
 
-// Read reads and counts.
+// Read reads from the body and updates the count of remaining bytes.
 func (b *countingBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	b.remaining -= int64(n)
 	return n, err
 }
 
-// newFormFileUpload says where a file of a form goes, and has u told what became of it.
+// newFormFileUpload returns the destination of a file in a form, with a callback that records the
+// outcome in u.
 func (p pathRequest) newFormFileUpload(u *uploadSummary, filename string, folders *space.FolderCreator) upload.BatchFile {
 	name := path.Base(space.SanitizePath(strings.ReplaceAll(filename, `\`, "/")))
 	store := uploadFileStore{FS: p.fs, path: space.Join(p.path, name), uploadTarget: p.uploadTarget, folders: folders}
@@ -93,10 +96,10 @@ func (p pathRequest) newFormFileUpload(u *uploadSummary, filename string, folder
 	}}
 }
 
-// isEmpty reports whether nothing was sent.
+// isEmpty reports whether no file was sent.
 func (u *uploadSummary) isEmpty() bool { return u.newCount+u.duplicateCount == 0 && !u.hasFailures }
 
-// addFile counts one that is here.
+// addFile records a file that was stored or that already existed.
 func (u *uploadSummary) addFile(p pathRequest, a space.WriteResult) {
 	remembered := len(u.files) < maxRememberedFiles
 	if u.lastName = a.Info.Name; remembered {
@@ -110,7 +113,7 @@ func (u *uploadSummary) addFile(p pathRequest, a space.WriteResult) {
 		u.minCopies = a.Copies
 	}
 	if u.newCount++; !remembered {
-		u.renamed = nil // it is not known any more which came together
+		u.renamed = nil // it is no longer known which files came in this upload
 		return
 	}
 	if u.newPaths == nil {
@@ -154,7 +157,7 @@ func (u *uploadSummary) flashMessage(p pathRequest) page.Flash {
 	if u.newCount > 0 && u.duplicateCount > 0 {
 		n.Details = append(n.Details, p.Translate("upload.same.too", "n", u.duplicateCount))
 	}
-	if p.uploadTarget == nil { // else nobody chose their places
+	if p.uploadTarget == nil { // with an upload target, the user did not choose the folder
 		u.offerReplace(p, &n)
 	}
 	if n.Details = append(n.Details, u.messages...); u.omittedMessages > 0 {
@@ -163,8 +166,8 @@ func (u *uploadSummary) flashMessage(p pathRequest) page.Flash {
 	return n
 }
 
-// offerReplace says which files have a name that was taken, and lets people put them in the place
-// of what has it. Files that came together never replace each other.
+// offerReplace adds to n which files had a name that was taken, and a button that replaces the
+// existing files with them. Files of the same upload never replace each other.
 func (u *uploadSummary) offerReplace(p pathRequest, n *page.Flash) {
 	times := map[string]int{}
 	for _, a := range u.renamed {
@@ -185,7 +188,7 @@ func (u *uploadSummary) offerReplace(p pathRequest, n *page.Flash) {
 	n.SetUndo(p.urlFor("/files", p.path)+"?do=replace", p.Translate("upload.replace", "n", len(oldPaths)), "new", strings.Join(newPaths, pathListSeparator), "old", strings.Join(oldPaths, pathListSeparator))
 }
 
-// canReplace reports whether what has a path is the person's to change.
+// canReplace reports whether the user may change the file at path.
 func (p pathRequest) canReplace(path string) bool {
 	if p.canManage() {
 		return true
@@ -195,14 +198,14 @@ func (p pathRequest) canReplace(path string) bool {
 }
 
 const (
-	// pathListSeparator parts paths in a field: no clean path has it.
+	// pathListSeparator separates the paths in a form field. No cleaned path contains it.
 	pathListSeparator = "//"
-	// maxReplacedFiles bounds what one form can name.
+	// maxReplacedFiles is the maximum number of files that one form can replace.
 	maxReplacedFiles = 100
 )
 
-// handleReplace puts files in the place of those whose names they were to have. What was there
-// stays as an older version.
+// handleReplace replaces existing files with the uploaded files that were meant to have their
+// names. The previous content remains as an older version.
 func (p pathRequest) handleReplace(f *page.Form) error {
 	newPaths, oldPaths := strings.Split(f.Get("new"), pathListSeparator), strings.Split(f.Get("old"), pathListSeparator)
 	if len(newPaths) != len(oldPaths) || len(oldPaths) > maxReplacedFiles {

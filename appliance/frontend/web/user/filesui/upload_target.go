@@ -11,29 +11,32 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// UploadTarget lets other pages take uploads into a person's own space, or the {space} of their address,
-// as these pages do, in one form or in pieces, and decide themselves into which folders they go.
+// UploadTarget lets the pages of other packages accept uploads the way these pages do, as one form
+// or as resumable uploads, while choosing the destination folders themselves. The files go to the
+// user's own space, or to the space that {space} in the route names.
 type UploadTarget struct {
-	// ChooseFolder returns that of a file whose bytes are here; it is made if it is missing.
-	// modified is the file's own time, zero when it is not known.
+	// ChooseFolder returns the folder for a file whose content has been stored. The folder is
+	// created if it does not exist. The argument modified is the file's own modification time, or
+	// zero if that is unknown.
 	ChooseFolder func(ctx context.Context, fs *space.FS, name string, c manifest.Content, modified time.Time) string
-	// ThumbnailUploadURL returns where the script may offer a picture of an upload when it is over; empty: none is wanted.
+	// ThumbnailUploadURL returns the URL to which the script may send a thumbnail of a finished
+	// upload. It returns an empty string if no thumbnail is wanted.
 	ThumbnailUploadURL func(name, id string) string
-	// Respond answers with what became of the files.
+	// Respond responds to the request with the outcome of the upload.
 	Respond func(q *page.Request, a UploadResult) error
 }
 
-// UploadResult is what became of the files of one upload.
+// UploadResult is the outcome of the files of one upload.
 type UploadResult struct {
-	// Files are those that are known by name, new or not.
+	// Files lists the files that are known by name, whether or not they are new.
 	Files []space.Info
-	// NewCount counts those that were not here before.
+	// NewCount is the number of files that did not exist before.
 	NewCount int
-	// Message says all that in words; it is zero when nothing was sent.
+	// Message is the translated summary. It is zero if nothing was sent.
 	Message page.Flash
 }
 
-// ReceiveFormUpload takes a form with files.
+// ReceiveFormUpload stores the files of a multipart form.
 func (p *Pages) ReceiveFormUpload(q *page.Request, target *UploadTarget) error {
 	req, err := p.resolveUploadTarget(q, target)
 	if err != nil {
@@ -42,8 +45,9 @@ func (p *Pages) ReceiveFormUpload(q *page.Request, target *UploadTarget) error {
 	return req.handleFormUpload()
 }
 
-// BeginUpload begins an upload in pieces, or takes a bundle. The pattern of its address ends in {path...}: the name
-// of the file, below the folders that it had at its sender.
+// BeginUpload starts a resumable upload or receives a bundle. The route pattern must end in
+// {path...}, which is the name of the file, preceded by the folders that it was in on the sender's
+// device.
 func (p *Pages) BeginUpload(q *page.Request, target *UploadTarget) error {
 	q.R.SetPathValue("path", space.SanitizePath(q.R.PathValue("path")))
 	req, err := p.resolveUploadTarget(q, target)
@@ -58,7 +62,7 @@ func (p *Pages) BeginUpload(q *page.Request, target *UploadTarget) error {
 	return req.beginFileUpload()
 }
 
-// FinishUploads takes the form by which the script says that its uploads are over.
+// FinishUploads handles the form with which the script reports that its uploads have finished.
 func (p *Pages) FinishUploads(q *page.Request, target *UploadTarget) error {
 	req, err := p.resolveUploadTarget(q, target)
 	if err != nil {
@@ -67,7 +71,8 @@ func (p *Pages) FinishUploads(q *page.Request, target *UploadTarget) error {
 	return req.handleUploadsFinished()
 }
 
-// UploadedFile returns the file that an upload of whoever asks has become; space.ErrNotFound before that.
+// UploadedFile returns the file that the current user's upload with the given ID has produced. It
+// returns [space.ErrNotFound] until the upload has finished.
 func (p *Pages) UploadedFile(q *page.Request, id string) (space.Info, error) {
 	files := (&pageRequest{p, q}).completedUploads(id)
 	if len(files) != 1 {
@@ -76,7 +81,7 @@ func (p *Pages) UploadedFile(q *page.Request, id string) (space.Info, error) {
 	return files[0].Info, nil
 }
 
-// SendZip sends files of a space as NAME.zip.
+// SendZip sends files of a space as the archive NAME.zip.
 func (p *Pages) SendZip(q *page.Request, fs *space.FS, name string, infos []space.Info) error {
 	return pathRequest{pageRequest: &pageRequest{p, q}, fs: fs}.streamZip(name, infos)
 }
@@ -88,7 +93,7 @@ func (p *Pages) resolveUploadTarget(q *page.Request, target *UploadTarget) (path
 	return req, err
 }
 
-// respondViaTarget answers with what became of an upload.
+// respondViaTarget responds with the outcome of an upload, through the upload target.
 func (p pathRequest) respondViaTarget(u *uploadSummary) error {
 	a := UploadResult{Files: u.files, NewCount: u.newCount}
 	if !u.isEmpty() {

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// Rule: four photos that are called image.jpg are four photos, with and without scripts, and
-// nobody is told that somebody else did it.
+// TestUpload_KeepsAllFilesWithSameName checks that four different photos with the same name are
+// stored as four files, and that the page does not blame another user for the name conflict.
 func TestUpload_KeepsAllFilesWithSameName(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
 	body, _ := b.upload("/files/ada?do=upload", "files", "photo.jpg", "1", "photo.jpg", "2", "photo.jpg", "3", "photo.jpg", "4")
@@ -25,7 +25,8 @@ func TestUpload_KeepsAllFilesWithSameName(t *testing.T) {
 	}
 }
 
-// Rule: a folder arrives with its folders, one of its files at a time, whatever stands there.
+// TestUpload_CreatesFolderTree checks that a folder is uploaded with its subfolders, one file at a
+// time, even if a file already has the folder's name.
 func TestUpload_CreatesFolderTree(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
 	b.upload("/files/ada?do=upload", "files", "Holiday", "a text without an ending")
@@ -33,7 +34,7 @@ func TestUpload_CreatesFolderTree(t *testing.T) {
 	if code != http.StatusOK || a.FolderUploadURL != "/upload/ada/Holiday%20%282%29/Sea" {
 		t.Fatalf("%d %+v", code, a)
 	}
-	name := strings.Repeat("%E5%A4%8F", 100) + ".jpg" // 100 letters, as other systems allow
+	name := strings.Repeat("%E5%A4%8F", 100) + ".jpg" // 100 characters, which other systems allow
 	for i, name := range []string{"b.txt", "Icon%0D", name} {
 		f, code := b.sendUploadRequest("POST", fmt.Sprintf("%s/%s?size=1&key=%d", a.FolderUploadURL, name, i), "")
 		if code != http.StatusOK {

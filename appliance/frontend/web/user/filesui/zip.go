@@ -16,7 +16,7 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// handleZipDownload sends a folder with all that is in it as one file.
+// handleZipDownload sends a folder with all its contents as one ZIP archive.
 func (q *pageRequest) handleZipDownload() error {
 	p, err := q.resolvePath()
 	if err != nil {
@@ -33,8 +33,9 @@ func (q *pageRequest) handleZipDownload() error {
 	return p.streamZip(name, []space.Info{info})
 }
 
-// streamZip sends files and folders as NAME.zip, as they are read: nothing is held but a few
-// chunks. What cannot be read is named in a text at the end, and the rest arrives.
+// streamZip streams files and folders as the archive NAME.zip, and holds only a few chunks in
+// memory. Files that cannot be read are listed in a text file at the end of the archive, and the
+// other files are still sent.
 func (p pathRequest) streamZip(name string, infos []space.Info) error {
 	h := p.W.Header()
 	h.Set("Content-Type", "application/zip")
@@ -50,29 +51,30 @@ func (p pathRequest) streamZip(name string, infos []space.Info) error {
 	z.addTooDeepFolders(ctx)
 	z.addTextFile(z.out.Root(), z.Translate("zip.missing.file"), z.Translate("zip.missing.text"), z.missingMessages)
 	if p.R.Context().Err() != nil || z.writeErr != nil || z.out.Close() != nil {
-		panic(http.ErrAbortHandler) // the browser left; else a cut line says more than a zip without its end
+		panic(http.ErrAbortHandler) // an aborted connection is clearer than a truncated archive
 	}
 	return nil
 }
 
-// A file is read before its first byte is sent, so that one with a hole is left out cleanly.
+// Each file is read before its first byte is sent, so that a file with a missing chunk can be left
+// out cleanly.
 const (
-	zipBufferSize    = 8 << 20         // bytes that need not be read twice for that
-	zipVerifyTimeout = 5 * time.Second // of the rest what can be read so soon: the browser hears nothing meanwhile
+	zipBufferSize    = 8 << 20         // bytes that are buffered, and so are not read twice
+	zipVerifyTimeout = 5 * time.Second // limit for checking the rest; the client gets no data meanwhile
 )
 
-// zipArchiver is a zip on its way.
+// zipArchiver is the state of a ZIP archive that is being sent.
 type zipArchiver struct {
 	pathRequest
 	out             *zipstream.Writer
 	retryBudget     zipstream.Retrier
-	buf             []byte       // of the file at hand
-	tooDeepFolders  []space.Info // folders that no computer could unpack in their place
-	missingMessages []string     // a line each
-	writeErr        error        // the line
+	buf             []byte       // buffered bytes of the current file
+	tooDeepFolders  []space.Info // folders whose paths are too long for any computer to extract
+	missingMessages []string     // one message for each entry that was left out
+	writeErr        error        // error from writing to the connection
 }
 
-// addAll packs files, and folders with what is in them.
+// addAll adds files, and folders with their contents, to the archive.
 func (z *zipArchiver) addAll(ctx context.Context, infos []space.Info, into *zipstream.Folder) {
 	for _, info := range infos {
 		into.Reserve(info.Name)
@@ -93,7 +95,7 @@ func (z *zipArchiver) addAll(ctx context.Context, infos []space.Info, into *zips
 	}
 }
 
-// addFolder packs one, and returns where it stands.
+// addFolder adds a folder with its contents, and returns its path in the archive.
 func (z *zipArchiver) addFolder(ctx context.Context, dir space.Info, into *zipstream.Folder) string {
 	inner, err := into.CreateFolder(dir.Name, modTimeOrCreated(dir).In(z.Now().Location()))
 	if z.writeErr = err; err == nil {
@@ -102,7 +104,8 @@ func (z *zipArchiver) addFolder(ctx context.Context, dir space.Info, into *zipst
 	return inner.Path()
 }
 
-// addTooDeepFolders packs the folders that lie too deep into one at the top, and says where they belong.
+// addTooDeepFolders adds the folders that are nested too deeply under one top-level folder, with a
+// text file that says where they belong.
 func (z *zipArchiver) addTooDeepFolders(ctx context.Context) {
 	if len(z.tooDeepFolders) == 0 || z.writeErr != nil {
 		return
@@ -110,7 +113,7 @@ func (z *zipArchiver) addTooDeepFolders(ctx context.Context) {
 	var into *zipstream.Folder
 	var lines []string
 	into, z.writeErr = z.out.Root().CreateFolder(z.Translate("zip.deep.folder"), z.Now())
-	for i := 0; i < len(z.tooDeepFolders) && z.writeErr == nil; i++ { // they become more on the way
+	for i := 0; i < len(z.tooDeepFolders) && z.writeErr == nil; i++ { // the slice grows during the loop
 		dir := z.tooDeepFolders[i]
 		lines = append(lines, z.Translate("zip.deep", "here", z.addFolder(ctx, dir, into), "name", dir.Path))
 	}
@@ -128,7 +131,7 @@ func (z *zipArchiver) listFolder(ctx context.Context, dir space.Info) (list []sp
 	return list
 }
 
-// addFile packs a file whole, or returns why it cannot be read.
+// addFile adds a complete file to the archive, or returns the error that prevents reading it.
 func (z *zipArchiver) addFile(ctx context.Context, info space.Info, into *zipstream.Folder) error {
 	var file *space.File
 	err := z.withRetry(ctx, func() (err error) {
@@ -164,18 +167,19 @@ func (z *zipArchiver) addFile(ctx context.Context, info space.Info, into *zipstr
 	return nil
 }
 
-// verifyReadable reads the head of a file, and sees whether the rest can be read.
+// verifyReadable buffers the beginning of a file, and checks for up to zipVerifyTimeout whether the
+// rest can be read.
 func (z *zipArchiver) verifyReadable(file *space.File) error {
 	err := z.fillBuffer(file, 0, zipBufferSize)
 	for deadline := time.Now().Add(zipVerifyTimeout); err == nil && time.Now().Before(deadline); {
-		if _, err = io.CopyN(io.Discard, file, chunk.MaxSize); err == io.EOF { // not one that wraps it: a line that ended
+		if _, err = io.CopyN(io.Discard, file, chunk.MaxSize); err == io.EOF { // a wrapped io.EOF means that a connection ended
 			return nil
 		}
 	}
 	return err
 }
 
-// fillBuffer makes head the bytes from at on, so many at most.
+// fillBuffer fills z.buf with up to limit bytes of file, starting at offset.
 func (z *zipArchiver) fillBuffer(file *space.File, offset, limit int64) error {
 	n := int(min(limit, file.Size()-offset))
 	z.buf = slices.Grow(z.buf[:0], n)[:n]
@@ -186,7 +190,7 @@ func (z *zipArchiver) fillBuffer(file *space.File, offset, limit int64) error {
 	return err
 }
 
-// withRetry asks again for what does not come at once from another house.
+// withRetry calls fn, and retries it while the data has not arrived from another house.
 func (z *zipArchiver) withRetry(ctx context.Context, fn func() error) (err error) {
 	z.retryBudget.Do(ctx, func() bool {
 		err = fn()
@@ -195,15 +199,15 @@ func (z *zipArchiver) withRetry(ctx context.Context, fn func() error) (err error
 	return err
 }
 
-// recordMissing notes what is not in the zip, and why.
+// recordMissing records that an entry is missing from the archive, and why.
 func (z *zipArchiver) recordMissing(info space.Info, err error) {
 	if z.R.Context().Err() == nil {
 		z.missingMessages = append(z.missingMessages, z.Translate("zip.missing", "name", info.Path, "why", space.ExplainErrorIn(z.Translator, err).Problem))
 	}
 }
 
-// addTextFile adds a text if it has lines, with the mark and the ends of lines by which any
-// computer reads it.
+// addTextFile adds a text file to the archive, unless lines is empty. The file has a byte order
+// mark and CRLF line endings, so that any computer can read it.
 func (z *zipArchiver) addTextFile(into *zipstream.Folder, name, text string, lines []string) {
 	if len(lines) == 0 || z.writeErr != nil {
 		return
@@ -215,7 +219,8 @@ func (z *zipArchiver) addTextFile(into *zipstream.Folder, name, text string, lin
 	z.writeErr = err
 }
 
-// modTimeOrCreated is when something was made, or came here.
+// modTimeOrCreated returns the modification time of an entry, or its creation time if it has no
+// modification time.
 func modTimeOrCreated(info space.Info) time.Time {
 	if info.ModTime.IsZero() {
 		return info.Created

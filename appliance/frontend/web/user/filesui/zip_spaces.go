@@ -9,10 +9,12 @@ import (
 	"redhen/raftnode"
 )
 
-// ZipSpace is a space in a zip of several: the name by which it is opened, and that of its folder.
+// ZipSpace is one space in an archive of several spaces. Space is the name by which the space is
+// opened, and Folder is the name of its folder in the archive.
 type ZipSpace struct{ Space, Folder string }
 
-// SendSpacesAsZip sends whole spaces of whoever asks as NAME.zip, each in a folder of its own. What cannot be read is named at the end of that.
+// SendSpacesAsZip sends whole spaces of the current user as the archive NAME.zip, each in its own
+// folder. Files that cannot be read are listed in a text file at the end of that folder.
 func (p *Pages) SendSpacesAsZip(q *page.Request, name string, parts []ZipSpace) error {
 	q.W.Header().Set("Content-Type", "application/zip")
 	q.W.Header().Set("Content-Disposition", attachmentDisposition(name+".zip"))
@@ -32,7 +34,7 @@ func (p *Pages) SendSpacesAsZip(q *page.Request, name string, parts []ZipSpace) 
 	return nil
 }
 
-// addSpace packs all of the space into a folder at the top.
+// addSpace adds the whole space to the archive, in a top-level folder.
 func (z *zipArchiver) addSpace(folder string) {
 	ctx, root := raftnode.WithFailFast(z.R.Context()), space.Info{Path: "/", IsDir: true}
 	into, err := z.out.Root().CreateFolder(folder, z.Now())

@@ -13,7 +13,8 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// hookedRecorder is a browser at whose first bytes something happens.
+// hookedRecorder is a response recorder that calls onWrite before each write, so that a test can
+// inject a failure once the response has started.
 type hookedRecorder struct {
 	*httptest.ResponseRecorder
 	onWrite func()

@@ -15,14 +15,15 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// pageSize is how many photos or files one page has, and how many can be chosen at once.
+// pageSize is the number of photos or files on one page. It is also the maximum number that can be
+// selected at once.
 const pageSize = 200
 
-// handleLandingPage is the page that the link leads to.
+// handleLandingPage renders the page at the link's own URL: an album, a folder, a photo or a file.
 func (v *guestRequest) handleLandingPage() error {
 	switch target := v.link.Target; {
 	case v.link.SupportsUploads():
-		v.saveGuestCookie(v.link.Guest.Name) // before two files begin at once
+		v.saveGuestCookie(v.link.Guest.Name) // set the guest ID before uploads start in parallel
 		return v.renderAlbumGrid(http.StatusOK, nil)
 	case target.IsDir:
 		return v.renderFolder(target.Path)
@@ -33,10 +34,10 @@ func (v *guestRequest) handleLandingPage() error {
 	return v.renderPage(http.StatusOK, pageData{Title: l.Name, File: &l})
 }
 
-// photoSequence is photos that follow each other.
+// photoSequence is an ordered sequence of photos, backed by either a timeline or a slice.
 type photoSequence struct {
-	timeline *photos.Timeline // all of an album; or nil, and then
-	list     []photos.Photo   // these
+	timeline *photos.Timeline // all photos of an album, or nil
+	list     []photos.Photo   // used if timeline is nil
 }
 
 func (r photoSequence) len() int {
@@ -61,7 +62,8 @@ func (r photoSequence) index(path string) (int, bool) {
 	return i, i >= 0
 }
 
-// visibleAlbumPhotos returns the photos that the visitor sees of one: all, or their own.
+// visibleAlbumPhotos returns the album photos that the visitor may see: all of them, or only the
+// visitor's own uploads.
 func (v *guestRequest) visibleAlbumPhotos() (r photoSequence, err error) {
 	ctx := v.R.Context()
 	err = v.limits.browseSlots.Do(ctx, func() error {
@@ -77,7 +79,8 @@ func (v *guestRequest) visibleAlbumPhotos() (r photoSequence, err error) {
 	return r, err
 }
 
-// photosForPaths returns the moments of some files, in their order. Each is shown by one of these files, whoever else has sent the same.
+// photosForPaths returns the timeline items that contain the files at paths, in timeline order.
+// Each item is represented by one of those files, even if someone else has uploaded the same photo.
 func photosForPaths(all *photos.Timeline, paths []string) (list []photos.Photo) {
 	slices.Sort(paths)
 	byIndex, indexes := map[int]photos.Photo{}, []int{}
@@ -102,24 +105,25 @@ func photosForPaths(all *photos.Timeline, paths []string) (list []photos.Photo) 
 	return list
 }
 
-// albumGridData is one page of an album.
+// albumGridData is the template data for one page of an album.
 type albumGridData struct {
 	CanView, CanUpload      bool
 	GuestName               string
 	PhotoCount, MaxSelected int
 	Months                  []photosui.MonthGroup
-	ZipURL                  string // the zip
+	ZipURL                  string // downloads all photos as a zip archive
 	NewerURL, OlderURL      string
 }
 
-// pageOffset is where the page begins that is asked for, of so many things.
+// pageOffset returns the index of the first item on the requested page, for a list of n items.
 func (v *guestRequest) pageOffset(n int) int {
-	i, _ := strconv.Atoi(v.R.URL.Query().Get("from")) // nonsense is the beginning
+	i, _ := strconv.Atoi(v.R.URL.Query().Get("from")) // an invalid value selects the first page
 	i = max(min(i, n-1), 0)
 	return i - i%pageSize
 }
 
-// paginationURLs returns the addresses of the pages before and after one; empty at the ends.
+// paginationURLs returns the URLs of the previous and the next page. A URL is empty if there is no
+// such page.
 func paginationURLs(address string, from, n int) (before, after string) {
 	if from > 0 {
 		before = fmt.Sprint(address, "?from=", from-pageSize)
@@ -168,14 +172,14 @@ func (v *guestRequest) photoTile(ph photos.Photo) photosui.Tile {
 	return s
 }
 
-// folderData is one page of a folder.
+// folderData is the template data for one page of a folder listing.
 type folderData struct {
 	ParentURL, ZipURL string
 	Entries           []listingEntry
 	PrevURL, NextURL  string
 }
 
-// listingEntry is a file or folder of a list.
+// listingEntry is a file or folder in a listing. Small is the URL of its thumbnail, if it has one.
 type listingEntry struct{ Name, URL, Kind, Small, Size string }
 
 func (v *guestRequest) newListingEntry(info space.Info) listingEntry {
@@ -197,13 +201,14 @@ func (v *guestRequest) handleFolder() error {
 	if err != nil {
 		return err
 	}
-	if v.link.SupportsUploads() { // its folders have the names of guests
+	if v.link.SupportsUploads() { // the album's folder names would reveal the names of guests
 		return space.ErrNotFound
 	}
 	return v.renderFolder(path)
 }
 
-// listSorted returns what is in a folder: folders first, then by name.
+// listSorted returns the contents of dir with the folders first. Folders and files are each sorted
+// by name.
 func (v *guestRequest) listSorted(dir string) (list []space.Info, err error) {
 	err = v.limits.browseSlots.Do(v.R.Context(), func() (err error) {
 		list, err = v.link.List(v.R.Context(), dir)
@@ -230,16 +235,17 @@ func (v *guestRequest) renderFolder(dir string) error {
 	return v.renderPage(http.StatusOK, pageData{Title: title, Folder: &b})
 }
 
-// photoViewerData is one photo on the whole screen.
+// photoViewerData is the template data for the full-screen view of one photo.
 type photoViewerData struct {
 	photosui.Tile
-	Subtitle                            string // the heading
+	Subtitle                            string // shown below the heading
 	BackURL, OriginalURL, FullScreenURL string
 	PlaceholderURL, LiveVideoURL        string
 	IsPlayable                          bool
 	Newer, Older                        *adjacentPhoto
 }
 
+// adjacentPhoto holds the page URL and the image URL of the previous or next photo.
 type adjacentPhoto struct{ URL, ImageURL string }
 
 func (v *guestRequest) handlePhoto() error {
@@ -250,7 +256,8 @@ func (v *guestRequest) handlePhoto() error {
 	return v.renderPhotoViewer(path)
 }
 
-// siblingPhotos returns the photos among which one is seen, and the page that has them; none for a link to it alone.
+// siblingPhotos returns the photos that the visitor can step through from the photo at path, and
+// the URL of the page that lists them. The URL is empty if the link shares only that photo.
 func (v *guestRequest) siblingPhotos(path string) (r photoSequence, back string, err error) {
 	if v.link.SupportsUploads() {
 		r, err = v.visibleAlbumPhotos()
@@ -288,7 +295,7 @@ func (v *guestRequest) renderPhotoViewer(path string) error {
 	if v.link.SupportsUploads() {
 		title, b.Subtitle, b.BackURL = v.Translator.FormatLongDate(ph.Taken), v.link.AlbumTitle, fmt.Sprint(back, "?from=", i-i%pageSize, "#", b.ID)
 	}
-	if ph.HasThumbnail && k.MediaType != "image/gif" && k.MediaType != "image/avif" { // those may be clear, and let it through
+	if ph.HasThumbnail && k.MediaType != "image/gif" && k.MediaType != "image/avif" { // GIF and AVIF may be transparent, so a placeholder would show through
 		b.PlaceholderURL = b.ThumbnailURL
 	}
 	if ph.LiveVideoPath != "" {
@@ -297,7 +304,8 @@ func (v *guestRequest) renderPhotoViewer(path string) error {
 	return v.renderPage(http.StatusOK, pageData{Title: title, Viewer: &b})
 }
 
-// fullScreenURL is the address of the large picture: the original, where that may move or only browsers decode it.
+// fullScreenURL returns the URL of the full-screen image. That is the original file if the image
+// may be animated (GIF) or if only browsers can decode it (AVIF).
 func (v *guestRequest) fullScreenURL(ph photos.Photo) string {
 	if k, _ := filetype.FromName(ph.Path); k.MediaType == "image/gif" || k.MediaType == "image/avif" {
 		return v.fileURL("get", ph.Path)

@@ -20,10 +20,11 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// imageTimeout is how long a picture may take to be made.
+// imageTimeout limits how long generating an image may take.
 const imageTimeout = time.Minute
 
-// handleThumbnail answers with the small picture of a photo. Whatever is in the way, a row has no broken pictures.
+// handleThumbnail serves the thumbnail of a photo. On any error other than a missing file it serves
+// a placeholder icon, so that the grid never shows a broken image.
 func (v *guestRequest) handleThumbnail() error {
 	path, err := v.requestedPath()
 	if err != nil {
@@ -34,7 +35,7 @@ func (v *guestRequest) handleThumbnail() error {
 	var jpeg []byte
 	err = v.limits.browseSlots.Do(ctx, func() (err error) {
 		if jpeg, err = v.library.FinalThumbnail(ctx, v.link.Files(), path); err == nil {
-			jpeg, err = redact.RedactBytes(jpeg) // whichever box has made it
+			jpeg, err = redact.RedactBytes(jpeg) // redact it regardless of which box generated it
 		}
 		return err
 	})
@@ -47,7 +48,7 @@ func (v *guestRequest) handleThumbnail() error {
 	return v.writeImage("image/jpeg", jpeg, true)
 }
 
-// fullScreenImage makes the picture for a whole screen.
+// fullScreenImage returns the redacted full-screen JPEG of the photo at path.
 func (v *guestRequest) fullScreenImage(path string) (jpeg []byte, err error) {
 	ctx, cancel := context.WithTimeout(v.R.Context(), imageTimeout)
 	defer cancel()
@@ -60,7 +61,8 @@ func (v *guestRequest) fullScreenImage(path string) (jpeg []byte, err error) {
 	return jpeg, err
 }
 
-// handleFullScreenImage answers with the large picture of a photo. Without one it has the photo itself, if browsers know its kind, or the small one.
+// handleFullScreenImage serves the full-screen image of a photo. If there is no such image, it
+// serves the original if browsers support its format, and the thumbnail otherwise.
 func (v *guestRequest) handleFullScreenImage() error {
 	path, err := v.requestedPath()
 	if err != nil {
@@ -76,7 +78,8 @@ func (v *guestRequest) handleFullScreenImage() error {
 	return v.handleThumbnail()
 }
 
-// writeImage answers with one. Browsers keep none for long: the link may be ended.
+// writeImage writes an image response. Browsers may cache a final image, but only briefly, because
+// the link may be revoked.
 func (v *guestRequest) writeImage(contentType string, b []byte, final bool) error {
 	h := v.W.Header()
 	h.Set("Content-Type", contentType)
@@ -84,11 +87,12 @@ func (v *guestRequest) writeImage(contentType string, b []byte, final bool) erro
 	if final {
 		h.Set("Cache-Control", "private, max-age=600")
 	}
-	v.W.Write(b) // the browser may have left
+	v.W.Write(b) // the browser may have disconnected
 	return nil
 }
 
-// openDownload opens a file. For a photo of which the place cannot be taken out it is a picture that the box has made, if it can.
+// openDownload opens a file for download. If the location data cannot be removed from a photo, it
+// returns a JPEG that the box has rendered instead, provided that the box can render one.
 func (v *guestRequest) openDownload(path string) (*sharelink.Download, error) {
 	file, err := v.link.OpenDownload(v.R.Context(), path)
 	typeByName, _ := filetype.FromName(path)
@@ -108,7 +112,8 @@ func (v *guestRequest) openDownload(path string) (*sharelink.Download, error) {
 	return &sharelink.Download{SectionReader: io.NewSectionReader(r, 0, r.Size()), Closer: io.NopCloser(r), Info: space.Info{Name: name, ModTime: v.Now()}, Kind: k}, nil
 }
 
-// handleDownload sends a file, or a part of it. Browsers are told of no kind that they could run.
+// handleDownload serves a file or a byte range of it. It never declares a content type that a
+// browser could execute.
 func (v *guestRequest) handleDownload() error {
 	path, err := v.requestedPath()
 	if err != nil {

@@ -2,11 +2,12 @@ package guestui
 
 import "redhen/appliance/frontend/sitehost/shaper"
 
-// visitorLimits is what the visitors of all links get of a box at a time.
+// visitorLimits limits the resources of a box that the visitors of all links together may use at
+// one time.
 type visitorLimits struct {
 	*shaper.Shaper
-	browseSlots shaper.Semaphore // lists and small pictures
-	cpuSlots    shaper.Semaphore // large pictures and passwords
+	browseSlots shaper.Semaphore // for listings and thumbnails
+	cpuSlots    shaper.Semaphore // for full-screen images and password checks
 	zipSlots    shaper.Semaphore
 }
 

@@ -1,5 +1,6 @@
-// Package guestui is the pages that a link opens, for people outside the circle. They know no session,
-// name nobody but the host, and reach files by package link alone.
+// Package guestui serves the pages that a share link opens, for visitors from outside the circle.
+// The pages use no login session and name no user other than the link's host. They access files
+// only through package sharelink.
 package guestui
 
 import (
@@ -20,27 +21,27 @@ import (
 	"redhen/appliance/frontend/sitehost/shaper"
 )
 
-// Templates are the pages.
+// Templates holds the HTML templates of the guest pages.
 //
 //go:embed templates
 var Templates embed.FS
 
-// PathPrefix begins their addresses; a key follows.
+// PathPrefix is the URL path prefix of all guest pages. The link's key follows it.
 const PathPrefix = "/s/"
 
-// Pages are the pages. They are safe for concurrent use.
+// Pages serves the guest pages. It is safe for concurrent use.
 type Pages struct {
 	links   *sharelink.Manager
 	library *photos.Library
 	limits  *visitorLimits
 }
 
-// New returns the pages.
+// New returns the guest pages for the given share links. The traffic of visitors is limited by l.
 func New(links *sharelink.Manager, library *photos.Library, l *shaper.Shaper) *Pages {
 	return &Pages{links, library, newVisitorLimits(l)}
 }
 
-// Routes lists what anybody may ask for.
+// Routes returns the handlers by URL pattern. None of them requires a login.
 func (p *Pages) Routes() map[string]page.Handler {
 	return map[string]page.Handler{
 		"GET /s/{key}":                p.pageHandler((*guestRequest).handleLandingPage),
@@ -61,25 +62,27 @@ func (p *Pages) Routes() map[string]page.Handler {
 		"POST /s/{key}/uploads/{id}/stop":     p.uploadHandler((*guestRequest).handleCancelUpload),
 
 		"/s/{key}/{rest...}": p.pageHandler(func(v *guestRequest) error { v.Redirect(v.baseURL()); return nil }),
-		PathPrefix:           p.pageHandler(nil), // without a key nothing opens
+		PathPrefix:           p.pageHandler(nil), // never called: no link opens without a key
 	}
 }
 
-// IsGuestFormRequest reports whether a request may come from a form of these pages. They send no referrer, so
-// browsers do not say their origin either; what lets a form in is the key in its address.
+// IsGuestFormRequest reports whether r may have come from a form on a guest page. These pages send
+// no referrer, so browsers do not disclose the origin either. Such a form is authorized by the link
+// key in its URL.
 func IsGuestFormRequest(r *http.Request) bool {
 	site := r.Header.Get("Sec-Fetch-Site")
 	return strings.HasPrefix(r.URL.EscapedPath(), PathPrefix) && r.Header.Get("Origin") == "null" && (site == "" || site == "same-origin")
 }
 
-// guestRequest is one request.
+// guestRequest is one request to a guest page.
 type guestRequest struct {
 	*Pages
 	*page.Request
-	link *sharelink.Visit // nil until the link is known to open
+	link *sharelink.Visit // nil until the link has been opened
 }
 
-// errPasswordRequired says that the link has a password, and the browser has not shown that it knows it.
+// errPasswordRequired means that the link has a password and that the browser has not proved that
+// it knows the password.
 var errPasswordRequired = errors.New("visit: locked")
 
 func (p *Pages) pageHandler(fn func(*guestRequest) error) page.Handler {
@@ -89,7 +92,9 @@ func (p *Pages) uploadHandler(fn func(*guestRequest) error) page.Handler {
 	return p.linkHandler(requireAccess(fn), (*guestRequest).writeUploadError)
 }
 
-// linkHandler opens the link. Whatever goes wrong is answered here: the pages of the circle would name it, and log the key.
+// linkHandler returns a handler that opens the share link and calls fn. It passes every error to
+// onError instead of returning it, because the regular error page would reveal the circle's name
+// and log the link key.
 func (p *Pages) linkHandler(fn func(*guestRequest) error, onError func(*guestRequest, error)) page.Handler {
 	return func(q *page.Request) error {
 		q.W.Header().Set("Referrer-Policy", "no-referrer")
@@ -109,7 +114,8 @@ func (p *Pages) linkHandler(fn func(*guestRequest) error, onError func(*guestReq
 	}
 }
 
-// requireAccess lets in who knows the password.
+// requireAccess wraps fn so that it runs only if the link has no password or the visitor has
+// entered it. It also resolves the link's target and reads the guest cookie.
 func requireAccess(fn func(*guestRequest) error) func(*guestRequest) error {
 	return func(v *guestRequest) error {
 		if !v.link.IsUnlockedBy(v.cookieValue(passwordCookieName)) {
@@ -125,24 +131,26 @@ func requireAccess(fn func(*guestRequest) error) func(*guestRequest) error {
 
 func (v *guestRequest) baseURL() string { return PathPrefix + v.link.Key }
 
-// fileURL is the address of a path below a door, such as "photo".
+// fileURL returns the URL of the file at path under a route of the link, such as "photo".
 func (v *guestRequest) fileURL(route, path string) string {
 	return v.baseURL() + "/" + route + "/" + v.link.PathToken(path)
 }
 
-// requestedPath is what the address names.
+// requestedPath returns the file path that the token in the request URL stands for.
 func (v *guestRequest) requestedPath() (string, error) {
 	return v.link.ResolveToken(v.R.Context(), v.R.PathValue("token"))
 }
 
-// The cookies. Each counts for its link alone, and holds at every house.
+// These constants describe the cookies of the guest pages. Each cookie applies to a single link and
+// is valid at every house.
 const (
 	passwordCookieName = "redhen_link"
-	guestCookieName    = "redhen_guest" // the ID, a dot, the name in base64
+	guestCookieName    = "redhen_guest" // the guest ID, a dot, and the name in base64
 	cookieMaxAge       = 400 * 24 * time.Hour
 )
 
-// cookieScope returns the name and the path of a cookie. On https it is one that none of the circle's sites can set; see package cookie.
+// cookieScope returns the full name and the path of a cookie. Over HTTPS the name has the "__Host-"
+// prefix, so that none of the circle's websites can set the cookie; see package cookie.
 func (v *guestRequest) cookieScope(name string) (_, path string) {
 	if v.R.TLS != nil {
 		return fmt.Sprintf("__Host-%s_%x", name, v.link.Hash[:6]), "/"
@@ -165,6 +173,7 @@ func (v *guestRequest) setCookie(name, value string) {
 	})
 }
 
+// loadGuestCookie restores the guest's ID and name from the cookie, if the link accepts uploads.
 func (v *guestRequest) loadGuestCookie() {
 	id, name, _ := strings.Cut(v.cookieValue(guestCookieName), ".")
 	if rawName, err := base64.RawURLEncoding.DecodeString(name); err == nil && v.link.AllowUpload && len(id) >= 16 {
@@ -172,7 +181,8 @@ func (v *guestRequest) loadGuestCookie() {
 	}
 }
 
-// saveGuestCookie has the browser keep who its guest is.
+// saveGuestCookie stores the guest's ID and name in a cookie. It generates the ID if the guest has
+// none yet.
 func (v *guestRequest) saveGuestCookie(rawName string) {
 	g := sharelink.Guest{ID: v.link.Guest.ID, Name: sharelink.CleanGuestName(rawName)}
 	if g.ID == "" {
@@ -184,6 +194,7 @@ func (v *guestRequest) saveGuestCookie(rawName string) {
 	}
 }
 
+// handlePassword checks the submitted password and, if it is correct, stores the proof in a cookie.
 func (v *guestRequest) handlePassword() error {
 	f, err := v.ParseForm()
 	if err != nil {
@@ -216,7 +227,8 @@ func (v *guestRequest) handlePassword() error {
 	return v.renderPage(status, pageData{Title: v.Translate("visit.password"), PasswordForm: f})
 }
 
-// pageData is a page: the frame, and one of its bodies.
+// pageData is the template data for a guest page. It holds the common layout fields and exactly one
+// kind of body.
 type pageData struct {
 	Title string
 	Flash *page.Flash
@@ -228,10 +240,10 @@ type pageData struct {
 	File         *listingEntry
 	Viewer       *photoViewerData
 
-	// Set by show.
+	// The remaining fields are set by renderPage.
 	Lang, BaseURL         string
-	HostName, CreatorName string // who gets what guests send, and who made the link; empty until the visitor is let in
-	Who                   string // tells the uploads of this link from others in the browser; empty if it takes none
+	HostName, CreatorName string // upload recipient and link creator; empty until the visitor is admitted
+	Who                   string // identifies this link's uploads in the browser; empty if uploads are off
 	IsPostResponse        bool
 }
 
@@ -251,11 +263,12 @@ func (v *guestRequest) renderPage(status int, s pageData) error {
 	}
 	v.W.Header().Set("Content-Type", "text/html; charset=utf-8")
 	v.W.WriteHeader(status)
-	v.W.Write([]byte(html)) // the browser may have left
+	v.W.Write([]byte(html)) // the browser may have disconnected
 	return nil
 }
 
-// renderError answers with a page that says why.
+// renderError responds with a page that explains err. For errPasswordRequired, that page is the
+// password form.
 func (v *guestRequest) renderError(err error) {
 	s, status := pageData{Title: v.Translate("visit.password"), PasswordForm: v.NewFormWithValues(nil)}, http.StatusForbidden
 	if !errors.Is(err, errPasswordRequired) {
@@ -270,7 +283,8 @@ func (v *guestRequest) renderError(err error) {
 	}
 }
 
-// userError returns an error in words for somebody who knows nothing of circles. With status 503 it passes by itself.
+// userError translates err into a message for a visitor who knows nothing about circles. Status 503
+// means that the problem is temporary.
 func (v *guestRequest) userError(err error) space.UserError {
 	for _, mapping := range []struct {
 		err                   error

@@ -15,11 +15,16 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// Guests send by the script of all pages, and so by the protocol of package files. The address at
-// which a file begins has the guest's name, behind a "~" so that no name is a path of its own.
+// uploadResponse is the JSON response of the resumable upload protocol.
+//
+// Guests upload with the same script as all other pages, so they use the protocol of package
+// filesui. The URL that starts an upload contains the guest's name. The name is prefixed with "~"
+// so that no name has a special meaning as a path segment.
 type uploadResponse struct {
-	ID        string `json:"id,omitempty"`
-	BeginURL  string `json:"begin,omitempty"`
+	ID string `json:"id,omitempty"`
+	// BeginURL is the URL under which the files of a dropped folder are uploaded.
+	BeginURL string `json:"begin,omitempty"`
+	// Offset is the number of bytes that have been received so far.
 	Offset    int64  `json:"at"`
 	Done      bool   `json:"done,omitempty"`
 	ErrorText string `json:"why,omitempty"`
@@ -29,13 +34,14 @@ type uploadResponse struct {
 func (v *guestRequest) writeUploadResponse(status int, a uploadResponse) {
 	v.W.Header().Set("Content-Type", "application/json")
 	v.W.WriteHeader(status)
-	json.NewEncoder(v.W).Encode(a) // the browser may have left
+	json.NewEncoder(v.W).Encode(a) // the browser may have disconnected
 }
 
-// writeUploadError says why, and whether the script is to begin the file again: then it goes on where it was.
+// writeUploadError reports err to the upload script and tells the script whether to retry the file.
+// A retried upload resumes where it stopped.
 func (v *guestRequest) writeUploadError(err error) {
 	switch {
-	case errors.Is(err, upload.ErrUnknownUpload): // this is another house, or the box has started again
+	case errors.Is(err, upload.ErrUnknownUpload): // the upload began at another box, or this box has restarted
 		v.writeUploadResponse(http.StatusNotFound, uploadResponse{Retry: v.R.Method == http.MethodPut})
 	case errors.Is(err, upload.ErrWrongOffset), errors.Is(err, upload.ErrBusy):
 		v.writeUploadResponse(http.StatusConflict, uploadResponse{Retry: true})
@@ -53,14 +59,15 @@ func (v *guestRequest) writeUploadState(st upload.Progress, err error) error {
 	return err
 }
 
+// handleBeginUpload starts a resumable upload, or finds an interrupted upload of the same file.
 func (v *guestRequest) handleBeginUpload() error {
 	query := v.R.URL.Query()
-	if query.Has("folder") { // what was dropped with its folders arrives without
+	if query.Has("folder") { // guest uploads are flattened, so no folder is created
 		v.writeUploadResponse(http.StatusOK, uploadResponse{BeginURL: v.R.URL.EscapedPath()})
 		return nil
 	}
 	v.saveGuestCookie(strings.TrimPrefix(v.R.PathValue("guest"), "~"))
-	size, _ := strconv.ParseInt(query.Get("size"), 10, 64) // nonsense is empty, or too large
+	size, _ := strconv.ParseInt(query.Get("size"), 10, 64) // an invalid size parses as zero or as too large
 	var modified time.Time
 	if ms, err := strconv.ParseInt(query.Get("modified"), 10, 64); err == nil && ms > 0 && ms < v.Now().Add(24*time.Hour).UnixMilli() {
 		modified = time.UnixMilli(ms)
@@ -82,6 +89,7 @@ func (v *guestRequest) handleCancelUpload() error {
 	return v.writeUploadState(upload.Progress{}, v.link.CancelUpload(v.R.PathValue("id")))
 }
 
+// handleUploadPart appends the request body to an upload, at the offset given in the query.
 func (v *guestRequest) handleUploadPart() error {
 	offset, err := strconv.ParseInt(v.R.URL.Query().Get("at"), 10, 64)
 	if err != nil {
@@ -90,7 +98,9 @@ func (v *guestRequest) handleUploadPart() error {
 	return v.writeUploadState(v.link.WriteUploadPart(v.R.Context(), v.R.PathValue("id"), offset, v.bodyWithIdleTimeout(partIdleTimeout)))
 }
 
-// How long nothing may come. A phone that was locked says no good-bye; its script comes again, a plain form does not.
+// These timeouts limit how long a request body may deliver no data. A phone that gets locked does
+// not close its connection. The upload script retries afterwards, but a plain form cannot, so forms
+// get more time.
 const (
 	partIdleTimeout = 15 * time.Second
 	formIdleTimeout = 2 * time.Minute
@@ -100,27 +110,28 @@ func (v *guestRequest) bodyWithIdleTimeout(idleTimeout time.Duration) io.ReadClo
 	return &idleTimeoutReader{v.R.Body, http.NewResponseController(v.W), idleTimeout}
 }
 
-// idleTimeoutReader is a body that ends when nothing comes for too long.
+// idleTimeoutReader is a request body whose reads fail if no data arrives within idleTimeout.
 type idleTimeoutReader struct {
 	io.ReadCloser
 	controller  *http.ResponseController
 	idleTimeout time.Duration
 }
 
-// Read reads on.
+// Read extends the read deadline and then reads from the body.
 func (b *idleTimeoutReader) Read(p []byte) (int, error) {
-	b.controller.SetReadDeadline(time.Now().Add(b.idleTimeout)) // not every test has a line
+	b.controller.SetReadDeadline(time.Now().Add(b.idleTimeout)) // some tests have no real connection
 	n, err := b.ReadCloser.Read(p)
 	if err != nil {
-		b.controller.SetReadDeadline(time.Time{}) // the server listens on, for the browser's leaving
+		b.controller.SetReadDeadline(time.Time{}) // the server keeps reading to detect a disconnect
 	}
 	return n, err
 }
 
-// maxListedFailures is how many files that did not arrive are named.
+// maxListedFailures is the maximum number of failed files that the result page lists by name.
 const maxListedFailures = 50
 
-// handleFormUpload takes the form of a browser without scripts: the name, and then the files.
+// handleFormUpload handles the multipart upload form of a browser without JavaScript. The form
+// contains the guest's name, followed by the files.
 func (v *guestRequest) handleFormUpload() error {
 	if !v.link.AllowUpload {
 		return space.ErrReadOnly
@@ -140,12 +151,12 @@ func (v *guestRequest) handleFormUpload() error {
 			case err != nil:
 				return errors.Join(space.ErrUploadTruncated, err)
 			case part.FormName() == "guest":
-				guestName, _ := io.ReadAll(io.LimitReader(part, 1<<10)) // the next part tells if it broke off
+				guestName, _ := io.ReadAll(io.LimitReader(part, 1<<10)) // NextPart reports a truncated body
 				v.saveGuestCookie(string(guestName))
 				continue
 			case part.FileName() == "":
 				continue
-			case first: // better now than after all of it was sent
+			case first: // check the size before the whole body has been sent
 				if first, err = false, v.link.CheckUploadSize(v.R.Context(), v.R.ContentLength); err != nil {
 					return err
 				}
@@ -165,7 +176,7 @@ func (v *guestRequest) handleFormUpload() error {
 	return v.renderUploadResult(http.StatusOK, lines)
 }
 
-// handleUploadReport says what became of the files that the script has sent.
+// handleUploadReport shows the result of the uploads that the script has made.
 func (v *guestRequest) handleUploadReport() error {
 	if !v.link.AllowUpload {
 		return space.ErrReadOnly
@@ -184,7 +195,8 @@ func (v *guestRequest) handleUploadReport() error {
 	return v.renderUploadResult(http.StatusOK, lines)
 }
 
-// renderUploadResult says how many of the guest's files the album has, and what is wrong with others.
+// renderUploadResult renders the album with a message that says how many of the guest's files it
+// contains and why other files failed.
 func (v *guestRequest) renderUploadResult(status int, failures []string) error {
 	uploaded, err := v.link.GuestUploadPaths(v.R.Context())
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"redhen/appliance/media/filetype"
 )
 
-// handleZipAll sends a folder, or all that the visitor sees of an album.
+// handleZipAll sends a zip archive of a folder, or of all album photos that the visitor may see.
 func (v *guestRequest) handleZipAll() error {
 	if !v.link.AllowView {
 		uploaded, err := v.link.GuestUploadPaths(v.R.Context())
@@ -33,7 +33,8 @@ func (v *guestRequest) handleZipAll() error {
 	return v.streamZip(name, func(z *zipDownload) { z.addFolder(dir, z.archive.Root()) })
 }
 
-// handleZipSelected sends photos that were ticked, each named by the address of its page.
+// handleZipSelected sends a zip archive of the selected photos. The form identifies each photo by
+// the URL of its page.
 func (v *guestRequest) handleZipSelected() error {
 	if _, err := v.ParseForm(); err != nil {
 		return err
@@ -49,7 +50,8 @@ func (v *guestRequest) handleZipSelected() error {
 	return v.streamZip(v.link.Target.Name, func(z *zipDownload) { z.addFiles(paths) })
 }
 
-// streamZip sends NAME.zip as it is read. What is left out is named in a text at the end.
+// streamZip streams the archive NAME.zip while fill adds the files. Files that could not be added
+// are listed in a text file at the end of the archive.
 func (v *guestRequest) streamZip(name string, fill func(*zipDownload)) error {
 	return v.limits.zipSlots.Do(v.R.Context(), func() error {
 		v.W.Header().Set("Content-Type", "application/zip")
@@ -66,28 +68,30 @@ func (v *guestRequest) streamZip(name string, fill func(*zipDownload)) error {
 			}
 		}
 		if z.writeErr != nil || v.R.Context().Err() != nil || z.archive.Close() != nil {
-			panic(http.ErrAbortHandler) // a cut line says more than a zip without its end
+			panic(http.ErrAbortHandler) // an aborted download is clearer than a truncated archive
 		}
 		return nil
 	})
 }
 
-// zipDownload is a zip on its way.
+// zipDownload holds the state of a zip archive that is being streamed.
 type zipDownload struct {
 	*guestRequest
 	archive      *zipstream.Writer
 	skippedFiles []string
-	writeErr     error // the line
+	writeErr     error // the error from writing to the client
 }
 
 func (z *zipDownload) isAborted() bool { return z.writeErr != nil || z.R.Context().Err() != nil }
 
+// recordSkipped records that the file at filePath is missing from the archive because of err.
 func (z *zipDownload) recordSkipped(filePath string, err error) {
 	userErr := z.userError(err)
 	z.skippedFiles = append(z.skippedFiles, z.Translate("zip.missing", "name", displayName(filePath), "why", userErr.Problem+" "+userErr.Advice))
 }
 
-// addFolder packs what is in one. An album has no folders here: they have the names of guests.
+// addFolder adds the contents of dir recursively. An album is flattened, because its folder names
+// would reveal the names of guests.
 func (z *zipDownload) addFolder(dir string, parent *zipstream.Folder) {
 	list, err := z.link.List(z.R.Context(), dir)
 	if err != nil {
@@ -131,7 +135,7 @@ func (z *zipDownload) addFile(filePath string, parent *zipstream.Folder) {
 		n, err = src.Read(b)
 		_, z.writeErr = w.Write(b[:n])
 	}
-	if z.writeErr == nil && err != io.EOF { // not one that wraps it: a line that ended
+	if z.writeErr == nil && err != io.EOF { // not errors.Is: a wrapped EOF means a broken connection
 		z.recordSkipped(filePath, space.ErrContentUnavailable)
 		z.writeErr = z.archive.DiscardFile()
 	}

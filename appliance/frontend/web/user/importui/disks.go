@@ -11,18 +11,21 @@ import (
 	"redhen/provision/ident"
 )
 
-// Everybody in the circle can log in at every box, from anywhere. So a disk that is plugged in
-// is its keeper's alone, who may lend it to one person for a day.
+// loanDuration is how long a keeper's loan of a disk lasts.
+//
+// Every user of the circle can log in at every box, from anywhere. A disk that is plugged in is
+// therefore accessible only to the box's keeper, who may lend it to one user for a day.
 const loanDuration = 24 * time.Hour
 
+// diskLoan is a keeper's temporary permission for another user to read a disk.
 type diskLoan struct {
 	borrower  ident.AccountID
 	expiresAt time.Time
 }
 
-// loanTable are by the IDs of volumes.
+// loanTable holds the current disk loans by volume ID. It is safe for concurrent use.
 type loanTable struct {
-	mu       sync.Mutex // guards all
+	mu       sync.Mutex // guards byVolume
 	byVolume map[string]diskLoan
 }
 
@@ -35,6 +38,8 @@ func (l *loanTable) set(id string, loan diskLoan) {
 	l.byVolume[id] = loan
 }
 
+// currentBorrower returns the user to whom the volume is lent, or the empty ID if there is no
+// current loan.
 func (l *loanTable) currentBorrower(id string, now time.Time) ident.AccountID {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -44,7 +49,7 @@ func (l *loanTable) currentBorrower(id string, now time.Time) ident.AccountID {
 	return l.byVolume[id].borrower
 }
 
-// accessibleVolumes returns those that the person may read.
+// accessibleVolumes returns the plugged-in volumes that the requesting user may access.
 func (p *Pages) accessibleVolumes(q *page.Request) []removable.Volume {
 	if p.ListVolumes == nil {
 		return nil
@@ -63,17 +68,17 @@ func (p *Pages) findReadableVolume(q *page.Request, id string) (removable.Volume
 	return removable.Volume{}, false
 }
 
-// diskSectionData is the part of the page that tells of them.
+// diskSectionData is the template data for the part of the page that lists the plugged-in disks.
 type diskSectionData struct {
-	CanDetectDisks, IsKeeper bool // the box sees disks; the person keeps it
+	CanDetectDisks, IsKeeper bool // the box can detect disks; the user is its keeper
 	HouseName                string
 	Volumes                  []volumeEntry
-	BorrowerOptions          []userOption // whom one may be lent to
+	BorrowerOptions          []userOption // the users to whom a disk can be lent
 }
 
 type volumeEntry struct {
 	removable.Volume
-	UnreadableReason string // it cannot be read
+	UnreadableReason string // why the volume cannot be read; empty if it can
 	LentTo           string
 }
 
@@ -85,7 +90,7 @@ type userOption struct {
 func (p *Pages) loadDiskSection(q *page.Request) diskSectionData {
 	d := diskSectionData{CanDetectDisks: p.ListVolumes != nil, IsKeeper: q.IsKeeperOfThisBox(), HouseName: q.LocalBoxNames().House}
 	names := map[ident.AccountID]string{}
-	if accounts, err := p.Users.Accounts(); err == nil && d.IsKeeper { // else nobody is offered
+	if accounts, err := p.Users.Accounts(); err == nil && d.IsKeeper { // on error, no borrowers are offered
 		names = page.DisplayNames(accounts)
 		delete(names, q.User.Account)
 	}
@@ -118,7 +123,7 @@ func (p *Pages) handleLiveDisks(q *page.Request) error {
 	})
 }
 
-// handleLendDisk lets somebody else read a disk; to nobody, it ends that.
+// handleLendDisk lets another user read a disk. An empty user ID ends the loan.
 func (p *Pages) handleLendDisk(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()

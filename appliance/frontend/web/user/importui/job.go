@@ -11,19 +11,20 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// jobView is a job in words.
+// jobView is the template data that describes an import job in the user's language.
 type jobView struct {
 	jobs.Job
 	Heading, LeadText string
 	DetailLines       []string
-	Missed            []string // what cannot be read
-	ShowProgress      bool     // it has a bar
+	Missed            []string // the files that could not be read
+	ShowProgress      bool     // whether the page shows a progress bar
 	Steps             []progressStep
 	ReportURL         string
-	ZipRemovalOffer   string // the offer to remove them
+	ZipRemovalOffer   string // the text that offers to delete the imported archives
 }
 
-// progressStep is one of those on the way to safety.
+// progressStep is one of the two steps that make imported photos durable: copying them to this box,
+// and replicating them to a second house. State is the CSS class "now" or "done", or empty.
 type progressStep struct{ State, Text, Detail string }
 
 func (p *Pages) handleLiveJob(q *page.Request) error {
@@ -84,7 +85,7 @@ func describeUnreadableFiles(q *page.Request, job jobs.Job) (lines []string) {
 
 func jobErrorText(q *page.Request, job jobs.Job) string {
 	switch {
-	case job.Err == nil: // before the restart
+	case job.Err == nil: // the error occurred before a restart and was not stored
 		return ""
 	case errors.Is(job.Err, importer.ErrSourceGone):
 		return q.Translate("bring.disk.gone")
@@ -149,7 +150,9 @@ func (p *Pages) describeFinished(q *page.Request, v *jobView) {
 	}
 }
 
-// replicationStatusText is what the calm line knows of the way to a second house. A whole egg is about older files.
+// replicationStatusText returns what the status summary says about replication to a second house.
+// It omits the summary's main text if the safety level is [status.LevelSafe], because that level
+// then refers to older files.
 func replicationStatusText(summary status.Summary) (text string) {
 	if summary.Safety != status.LevelSafe {
 		text = summary.Text + " "
@@ -160,6 +163,8 @@ func replicationStatusText(summary status.Summary) (text string) {
 	return text
 }
 
+// zipRemovalOffer returns the text that offers to delete the imported archives. skipped is the
+// number of files in them that were not imported.
 func zipRemovalOffer(q *page.Request, zips []space.Info, skipped int) string {
 	var size int64
 	for _, zip := range zips {
@@ -172,5 +177,5 @@ func zipRemovalOffer(q *page.Request, zips []space.Info, skipped int) string {
 	return text
 }
 
-// TotalBytes is what the bar counts up to, in bytes.
+// TotalBytes returns the maximum value of the progress bar, in bytes.
 func (v jobView) TotalBytes() int64 { return max(1, v.Stats.ImportedBytes+v.Stats.PendingBytes) }

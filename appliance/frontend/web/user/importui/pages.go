@@ -1,5 +1,6 @@
-// Package importui is the pages on which people bring in the photos of a disk or an export:
-// choose, look, say yes, and see how far it is.
+// Package importui serves the pages on which users import photos from a disk, a folder or an export
+// archive. The user chooses a source, the box scans it, the user confirms, and the page shows the
+// progress.
 package importui
 
 import (
@@ -19,22 +20,22 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Templates are the pages of this package.
+// Templates holds the HTML templates of the import pages.
 //
 //go:embed templates
 var Templates embed.FS
 
-// basePath is the address of the pages.
+// basePath is the URL path of the import pages.
 const basePath = "/photos/bring"
 
-// Config is what the box has for bringing in.
+// Config holds the box's import job manager and its access to removable disks.
 type Config struct {
 	Jobs *jobs.Manager
-	// ListVolumes lists what is plugged in; nil: the box sees no disks.
+	// ListVolumes lists the volumes that are plugged in. It is nil if the box cannot detect disks.
 	ListVolumes func() []removable.Volume
 }
 
-// Pages are the pages. All fields are needed.
+// Pages serves the import pages. All exported fields are required.
 type Pages struct {
 	Config
 	Spaces interface {
@@ -48,7 +49,7 @@ type Pages struct {
 	diskLoans loanTable
 }
 
-// Routes are for people who are logged in.
+// Routes returns the handlers by URL pattern. All of them require a login.
 func (p *Pages) Routes() map[string]page.Handler {
 	return map[string]page.Handler{
 		"GET " + basePath:                 p.handleImportPage,
@@ -76,7 +77,8 @@ func newPage(q *page.Request, body any) page.Page {
 	return page.Page{Title: q.Translate("bring.title"), ActiveTab: "home", ExtraStylesheet: "bring.css", Body: body}
 }
 
-// handleImportPage shows the person's import, or else where one could come from.
+// handleImportPage shows the user's current import. If there is none to show, it shows the list of
+// possible sources.
 func (p *Pages) handleImportPage(q *page.Request) error {
 	from := q.R.URL.Query().Get("from")
 	job, ok := p.Jobs.JobForUser(q.User.Account)
@@ -88,15 +90,18 @@ func (p *Pages) handleImportPage(q *page.Request) error {
 	return q.Render("bring-job", pg)
 }
 
-// resultDisplayTime is how long the page stays on the result of an import after it was seen.
+// resultDisplayTime is how long the page keeps showing the result of an import after the user first
+// saw it.
 const resultDisplayTime = 10 * time.Minute
 
-// isResultStale reports whether the end of a job is no news any more.
+// isResultStale reports whether the user has already seen the result of job, so that the page need
+// not show it by default.
 func isResultStale(job jobs.Job, now time.Time) bool {
 	return !job.ResultSeenAt.IsZero() && (job.Stage == jobs.StageUndone || now.Sub(job.ResultSeenAt) > resultDisplayTime)
 }
 
-// redirectToImportPage leads to the page, and says why not if nothing was begun.
+// redirectToImportPage redirects to the import page. If started is false, the page shows the error
+// message errorKey.
 func redirectToImportPage(q *page.Request, started bool, errorKey string) error {
 	if started {
 		q.Redirect(basePath)
@@ -106,6 +111,7 @@ func redirectToImportPage(q *page.Request, started bool, errorKey string) error 
 	return nil
 }
 
+// handleScan starts a job that scans the disk, folder or archive that the form names.
 func (p *Pages) handleScan(q *page.Request) error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -133,13 +139,14 @@ func (p *Pages) handleScan(q *page.Request) error {
 	return redirectToImportPage(q, p.Jobs.StartScan(o), "bring.busy")
 }
 
+// handleConfirm starts or resumes copying after the user has confirmed the import.
 func (p *Pages) handleConfirm(q *page.Request) error {
 	f, err := q.ParseForm()
 	if err != nil {
 		return err
 	}
 	job, _ := p.Jobs.JobForUser(q.User.Account)
-	if job.Stage.IsActive() { // pressed twice
+	if job.Stage.IsActive() { // the button was pressed twice
 		return redirectToImportPage(q, true, "")
 	}
 	if _, ok := p.findReadableVolume(q, job.DiskID); job.DiskID != "" && !ok {
@@ -153,7 +160,8 @@ func (p *Pages) handleStop(q *page.Request) error {
 	return redirectToImportPage(q, true, "")
 }
 
-// removableZips returns the zips of a job that are still as they were, once all their photos are here and no part is missing.
+// removableZips returns the source archives of job that have not changed since the import. It
+// returns nil unless all their photos have been imported and no part of the export is missing.
 func (p *Pages) removableZips(q *page.Request, job jobs.Job) (zips []space.Info) {
 	files, err := p.userFS(q)
 	if err != nil || job.Stage != jobs.StageDone || job.Stats.Unreadable > 0 || job.Stats.IsExportIncomplete() {
@@ -186,7 +194,8 @@ func (p *Pages) handleRemoveZips(q *page.Request) error {
 	return nil
 }
 
-// importFromURL returns what the import in the address is called; space.ErrNotFound when the person has none of that ID.
+// importFromURL returns the ID and the title of the import that the request URL names. It returns
+// [space.ErrNotFound] if the user has no import with that ID.
 func (p *Pages) importFromURL(q *page.Request) (id importer.ID, title string, _ error) {
 	id = importer.ID(q.R.PathValue("id"))
 	if job, ok := p.Jobs.JobForUser(q.User.Account); ok && job.Stats.ID == id {

@@ -17,27 +17,30 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// maxArchivesScanned is among how many of the newest archives exports are looked for, maxExportsShown how many are shown.
+// maxArchivesScanned is the number of most recent archives that are searched for exports.
+// maxExportsShown is the maximum number of exports that the page lists.
 const maxArchivesScanned, maxExportsShown = 1000, 12
 
-// importSource is a folder among somebody's files, or the parts of an export.
+// importSource is something to import among a user's files: a folder, or the archives that make up
+// one export.
 type importSource struct {
 	Title     string
 	Paths     []string
 	IsFolder  bool
 	Size      int64
-	ParentDir string // the folder that has it, empty for the top
+	ParentDir string // the containing folder; empty for the root
 }
 
-// pastImport is an import that can be undone.
+// pastImport is an earlier import, which the user can undo.
 type pastImport struct {
 	ID                     importer.ID
 	Title, Date, ReportURL string
 }
 
+// sourcePickerData is the template data for the page on which the user chooses what to import.
 type sourcePickerData struct {
-	Preselected     *importSource // by the address
-	LastImportTitle string        // the title of the import whose result can still be shown
+	Preselected     *importSource // the source that the URL names, or nil
+	LastImportTitle string        // title of the import whose result can still be shown
 	Disks           diskSectionData
 	Archives        []importSource
 	Folders         []space.Info
@@ -89,7 +92,7 @@ func fileURL(q *page.Request, path string) string {
 	return (&url.URL{Path: "/files/" + q.User.LoginName + path}).EscapedPath()
 }
 
-// findExports returns the newest exports among somebody's files.
+// findExports returns the most recent exports among the user's files.
 func findExports(ctx context.Context, files *space.FS) ([]importSource, error) {
 	var all []space.Info
 	for info, err := range files.Find(ctx, "/", catalog.Query{Extensions: []string{".zip", ".tgz"}}) {
@@ -104,7 +107,8 @@ func findExports(ctx context.Context, files *space.FS) ([]importSource, error) {
 	return exports[:min(len(exports), maxExportsShown)], nil
 }
 
-// groupExportParts makes one source of the parts of each export.
+// groupExportParts groups archives into one source per export. Archives are parts of the same
+// export if they have the same export title and are in the same folder.
 func groupExportParts(archives []space.Info) (all []importSource) {
 	for _, a := range archives {
 		dir, _ := space.Split(a.Path)
@@ -119,7 +123,8 @@ func groupExportParts(archives []space.Info) (all []importSource) {
 	return all
 }
 
-// resolveSource returns the folder at a path, or the file with the other parts of its export.
+// resolveSource returns the source at path. That is either a folder, or a file together with the
+// other parts of its export.
 func resolveSource(ctx context.Context, files *space.FS, path string) (importSource, error) {
 	if path == "" {
 		return importSource{}, space.ErrNotFound

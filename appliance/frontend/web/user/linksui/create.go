@@ -18,15 +18,16 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// settingsFields are the fields of a form that say what a link allows.
+// settingsFields is the template data for the form fields that set what a link allows.
 type settingsFields struct {
 	Form                                 *page.Form
 	ExpiryOptions                        []selectOption
-	SupportsUploads                      bool // it may take photos
-	IsPhotoRequest                       bool // and does so
+	SupportsUploads                      bool // whether the link's target can accept uploads
+	IsPhotoRequest                       bool // whether the form creates a photo request
 	AllowUpload, AllowView, KeepLocation bool
 	HasPassword                          bool
-	// UnavailableReason says why the form cannot be sent just now.
+	// UnavailableReason explains why the form cannot be submitted at the moment. It is empty if the
+	// form can be submitted.
 	UnavailableReason string
 }
 
@@ -35,7 +36,8 @@ type selectOption struct {
 	Selected    bool
 }
 
-// expiryOptions returns those to choose from, by their days.
+// expiryOptions returns the link lifetimes that the user can choose from. The value of an option is
+// a number of days or "never".
 func (v *request) expiryOptions(selected string) (list []selectOption) {
 	for _, o := range [][2]string{
 		{"1", "links.end.day"}, {"7", "links.end.week"}, {"30", "links.end.month"}, {"90", "links.end.season"}, {"365", "links.end.year"}, {"never", "links.end.never"},
@@ -52,7 +54,7 @@ func (v *request) settingsFromLink(link sharelink.Link) settingsFields {
 	}
 }
 
-// settingsFromForm returns the fields as a form has them.
+// settingsFromForm returns the settings fields, filled in with the values of f.
 func (v *request) settingsFromForm(f *page.Form) settingsFields {
 	return settingsFields{
 		Form: f, ExpiryOptions: v.expiryOptions(cmp.Or(f.Get("end"), "30")), UnavailableReason: v.unavailableReason(),
@@ -60,10 +62,11 @@ func (v *request) settingsFromForm(f *page.Form) settingsFields {
 	}
 }
 
-// minPasswordLength is in letters. It stands behind a key, and guesses are few.
+// minPasswordLength is the minimum length of a link password, in characters. A short password
+// suffices because the visitor also needs the link's key and because guesses are rate-limited.
 const minPasswordLength = 4
 
-// parseSettings reads the fields, and notes in the form what is wrong with them.
+// parseSettings parses the link settings in f and records any validation errors in f.
 func parseSettings(f *page.Form) sharelink.Settings {
 	t := sharelink.Settings{AllowUpload: f.Get("send") != "", AllowView: f.Get("look") != "", KeepLocation: f.Get("places") != "", Password: f.Get("password")}
 	if days, err := strconv.Atoi(f.Get("end")); err == nil && days > 0 && days <= 3660 {
@@ -77,7 +80,8 @@ func parseSettings(f *page.Form) sharelink.Settings {
 	return t
 }
 
-// unavailableReason says why no link can be made or changed just now; empty if one can.
+// unavailableReason explains why links cannot be created or changed at the moment. It returns "" if
+// they can.
 func (v *request) unavailableReason() string {
 	switch err := v.Links.CheckCanCommit(); {
 	case err == nil:
@@ -91,7 +95,8 @@ func (v *request) unavailableReason() string {
 	return v.Translate("albums.old.soon")
 }
 
-// recordFormError notes in a form what stood in its way, and returns the errors for which it has no words.
+// recordFormError records a message for err in f and returns nil. If it has no message for err, it
+// returns err.
 func (v *request) recordFormError(f *page.Form, err error) error {
 	switch {
 	case errors.Is(err, sharedspace.ErrInvalidTitle):
@@ -110,13 +115,13 @@ func (v *request) recordFormError(f *page.Form, err error) error {
 	return nil
 }
 
-// createFormData is the form for a new link.
+// createFormData is the template data for the form that creates a link.
 type createFormData struct {
 	Title, Space, Path string
 	IdempotencyKey     string
 	Settings           settingsFields
-	MayHaveOtherFiles  bool // there may be others than photos
-	LANOnly            bool // the circle has no name in the world
+	MayHaveOtherFiles  bool // the target may contain files other than photos
+	LANOnly            bool // the circle has no public domain name
 }
 
 func (v *request) newCreateFormData(f *page.Form) createFormData {
@@ -147,7 +152,8 @@ func (v *request) handleCreate() error {
 	return v.createLink(f, v.renderCreateForm, func() (string, error) { return f.Get("space"), nil })
 }
 
-// createLink makes the link of a form in the space that where gives, or shows the form again.
+// createLink creates the link that f describes, in the space that resolveSpace returns. If the form
+// is invalid or the link is refused, it calls rerender to show the form again.
 func (v *request) createLink(f *page.Form, rerender func(*page.Form) error, resolveSpace func() (string, error)) error {
 	opts := sharelink.CreateOptions{Settings: parseSettings(f), Path: "/" + f.Values["path"], IdempotencyKey: f.Get("once")}
 	if f.Failed() {
@@ -187,7 +193,8 @@ func (v *request) renderPhotoRequestForm(f *page.Form) error {
 	return v.renderPage("link-ask", v.Translate("links.ask"), f, b)
 }
 
-// handleCreatePhotoRequest makes a link that takes photos, and an album for them unless the form names one.
+// handleCreatePhotoRequest creates a link that accepts photo uploads. It also creates an album for
+// the photos, unless the form names an existing one.
 func (v *request) handleCreatePhotoRequest() error {
 	f, err := v.ParseForm()
 	if err != nil {

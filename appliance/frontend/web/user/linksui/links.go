@@ -1,5 +1,5 @@
-// Package linksui is the pages on which people make links, hand them on and end them, and ask for
-// the photos of their guests. Package web has checked who asks.
+// Package linksui serves the pages on which users create, share and revoke share links, and request
+// photos from guests. Package web authenticates the user before these handlers run.
 package linksui
 
 import (
@@ -20,27 +20,30 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// Templates are the pages.
+// Templates holds the HTML templates of the link pages.
 //
 //go:embed templates
 var Templates embed.FS
 
-// BaseURLs are the beginnings of addresses at which the circle answers; each is empty where there is none.
+// BaseURLs holds the base URLs at which the circle is reachable. A field is empty if there is no
+// such URL.
 type BaseURLs struct {
-	// Public works from everywhere, Houses on the Wi-Fi of any house, Here on that of this one.
+	// Public works from anywhere. AnyHouse works on the Wi-Fi of any house of the circle. ThisHouse
+	// works only on the Wi-Fi of this house.
 	Public, AnyHouse, ThisHouse string
 }
 
-// Pages are the pages; all fields are needed. They are safe for concurrent use.
+// Pages serves the link pages. All fields are required. It is safe for concurrent use.
 type Pages struct {
 	Links    *sharelink.Manager
 	Albums   album.Albums
 	BaseURLs func(*page.Request) BaseURLs
-	// OutdatedBoxes names those that must be updated first, each with whom to ask.
+	// OutdatedBoxes lists the boxes that must be updated before links can be used, each with the
+	// person to ask.
 	OutdatedBoxes func(*page.Request) ([]string, error)
 }
 
-// Routes lists what people who are logged in may open, and send.
+// Routes returns the handlers by URL pattern. All of them require a login.
 func (p *Pages) Routes() map[string]page.Handler {
 	return map[string]page.Handler{
 		"GET /links":            p.handler((*request).handleList),
@@ -55,7 +58,7 @@ func (p *Pages) Routes() map[string]page.Handler {
 	}
 }
 
-// request is one request.
+// request is one request to a link page.
 type request struct {
 	*Pages
 	*page.Request
@@ -78,7 +81,7 @@ func (v *request) renderPage(name, title string, f *page.Form, body any) error {
 
 func linkPageURL(h sharelink.KeyHash) string { return "/links/" + hex.EncodeToString(h[:]) }
 
-// linkHash is that of the address; zero for nonsense.
+// linkHash returns the link hash in the request URL, or the zero hash if it is malformed.
 func (v *request) linkHash() (h sharelink.KeyHash) {
 	if b, err := hex.DecodeString(v.R.PathValue("id")); err == nil && len(b) == len(h) {
 		copy(h[:], b)
@@ -86,7 +89,7 @@ func (v *request) linkHash() (h sharelink.KeyHash) {
 	return h
 }
 
-// linkSummary is a link as people read it.
+// linkSummary describes a link in the user's language.
 type linkSummary struct {
 	Title, URL        string
 	Details           []string
@@ -94,7 +97,8 @@ type linkSummary struct {
 	RevocationPending bool
 }
 
-// targetLookupTimeout is how long all names of a page may take that have to come from other houses.
+// targetLookupTimeout limits the total time that one page spends looking up the names of link
+// targets, which may have to be fetched from other houses.
 const targetLookupTimeout = 3 * time.Second
 
 func (v *request) summarizeLink(ctx context.Context, link sharelink.Link) linkSummary {
@@ -125,6 +129,7 @@ func (v *request) summarizeLink(ctx context.Context, link sharelink.Link) linkSu
 	return l
 }
 
+// linkListData is the template data for the list of a user's links.
 type linkListData struct {
 	Links     []linkSummary
 	Suspended bool
@@ -145,16 +150,19 @@ func (v *request) handleList() error {
 	return v.renderPage("links", v.Translate("links.title"), nil, b)
 }
 
-// linkDetailData is a link with its address.
+// linkDetailData is the template data for the page of a single link, including the URL to share.
 type linkDetailData struct {
 	linkSummary
 	Settings    settingsFields
-	AlbumURL    string // the page of its album
+	AlbumURL    string // the page of the link's album, if any
 	CreatorName string
-	// ShareURL is empty where this box cannot tell it.
+	// ShareURL is the URL that visitors open. It is empty if the link is not active or if this box
+	// cannot derive the link's key.
 	ShareURL string
 	QRCode   template.HTML
-	// LANOnly: it opens on the Wi-Fi of the houses alone; Only names the house, if of one. Other is one more to try at House.
+	// LANOnly is true if the link opens only on the Wi-Fi of the circle's houses. If it opens at a
+	// single house, OnlyAtHouse names that house. FallbackURL is a second URL to try at the house
+	// HouseName.
 	LANOnly                bool
 	OnlyAtHouse            string
 	FallbackURL, HouseName string
@@ -203,7 +211,7 @@ func (v *request) renderDetail(f *page.Form) error {
 	return v.renderPage("link", b.Title, f, b)
 }
 
-// handlePrintCards is a sheet to print and cut into four.
+// handlePrintCards renders a printable sheet of four cards that show the link.
 func (v *request) handlePrintCards() error {
 	b, err := v.loadLinkDetail()
 	if err != nil {

@@ -14,11 +14,11 @@ import (
 )
 
 const (
-	maxSelectedPhotos = 500  // photos that something is done to at once
-	maxRemovedFiles   = 1500 // files of them: the form that brings them back names each
+	maxSelectedPhotos = 500  // photos in one bulk action
+	maxRemovedFiles   = 1500 // files in one removal; the undo form lists each of them
 )
 
-// handleBulkAction does one thing to the photos that were chosen.
+// handleBulkAction applies one action to all selected photos.
 func (v *request) handleBulkAction() error {
 	f, err := v.ParseForm()
 	if err != nil {
@@ -51,7 +51,8 @@ func (v *request) handleBulkAction() error {
 	return space.ErrNotFound
 }
 
-// selectedPhotos returns each photo of some paths once; what is gone meanwhile is left out.
+// selectedPhotos returns the photos at paths, each only once. Photos that no longer exist are
+// skipped.
 func selectedPhotos(o *photos.Timeline, paths []string) (list []photos.Photo) {
 	seen := map[int]bool{}
 	for _, path := range paths {
@@ -62,7 +63,8 @@ func selectedPhotos(o *photos.Timeline, paths []string) (list []photos.Photo) {
 	return list
 }
 
-// toggleFavourites gives all a heart, or takes them away when all have one.
+// toggleFavourites marks all photos in list as favourites. If all of them are favourites already,
+// it unmarks them.
 func (v *request) toggleFavourites(list []photos.Photo, back string) error {
 	on := slices.ContainsFunc(list, func(ph photos.Photo) bool { return !ph.Favourite })
 	for _, ph := range list {
@@ -81,7 +83,8 @@ func (v *request) toggleFavourites(list []photos.Photo, back string) error {
 	return nil
 }
 
-// sendZip sends the originals, with their films and raw files. Those of one name are numbered.
+// sendZip sends the original photos with their live videos and raw files. Files that have the same
+// name are numbered.
 func (v *request) sendZip(list []photos.Photo) error {
 	var infos []space.Info
 	usedNames := map[string]bool{}
@@ -111,13 +114,14 @@ func (v *request) sendZip(list []photos.Photo) error {
 	return v.Files.SendZip(v.Request, v.fs, name, infos)
 }
 
-// removalResult is what became of files that were to be removed.
+// removalResult collects the outcome of removing files.
 type removalResult struct {
-	removedNodes []string // of those that are
-	failures     []string // which are not, and why
+	removedNodes []string // node IDs of the removed files
+	failures     []string // one message for each file that was not removed
 }
 
-// removeFiles removes files, side by side, and returns those that stay.
+// removeFiles removes the files at paths concurrently. The returned map is true for each file that
+// could not be removed.
 func (r *removalResult) removeFiles(v *request, paths []string) (remaining map[string]bool) {
 	results, errs := space.WriteConcurrently(paths, func(path string) (a space.WriteResult, err error) {
 		if a.Info, err = v.fs.Stat(v.R.Context(), path); err == nil {
@@ -132,7 +136,7 @@ func (r *removalResult) removeFiles(v *request, paths []string) (remaining map[s
 	return remaining
 }
 
-// recordOutcome notes what became of a file, and reports whether it is gone.
+// recordOutcome records the outcome for one file and reports whether the file is gone.
 func (r *removalResult) recordOutcome(v *request, path string, info space.Info, err error) bool {
 	switch {
 	case err == nil:
@@ -147,7 +151,8 @@ func (r *removalResult) recordOutcome(v *request, path string, info space.Info, 
 	return true
 }
 
-// flashMessage tells of it; its button brings back n photos and leads to a page.
+// flashMessage returns a flash message that reports the removal of n photos. Its undo button
+// restores them and redirects to back.
 func (r *removalResult) flashMessage(v *request, text string, n int, back string) page.Flash {
 	flash := page.Flash{Text: text, Details: r.failures, IsError: len(r.failures) > 0}
 	if n == 0 {
@@ -166,8 +171,8 @@ func (v *request) bulkActionURL() string {
 	return "/photos/several"
 }
 
-// removePhotos removes photos with all their files, or a copy would take the place of each. Then it
-// leads to next; who undoes it is led back.
+// removePhotos removes photos together with all their files, because otherwise a duplicate would
+// take the place of each photo. It then redirects to next. Undoing the removal redirects to back.
 func (v *request) removePhotos(o *photos.Timeline, list []photos.Photo, next, back string) error {
 	files, fileCount := make([][]string, len(list)), 0
 	for i, ph := range list {
@@ -195,7 +200,7 @@ func (v *request) removePhotos(o *photos.Timeline, list []photos.Photo, next, ba
 	return nil
 }
 
-// undoRemoval brings back what was removed.
+// undoRemoval restores the removed files that the form lists.
 func (v *request) undoRemoval(f *page.Form, back string) error {
 	ids := strings.Fields(f.Get("node"))
 	if len(ids) > maxRemovedFiles {
@@ -215,7 +220,7 @@ func (v *request) undoRemoval(f *page.Form, back string) error {
 		switch {
 		case err == nil:
 			restored++
-		case !errors.Is(err, space.ErrNotFound): // else it is back already
+		case !errors.Is(err, space.ErrNotFound): // ErrNotFound means that it is already restored
 			return err
 		}
 	}

@@ -14,20 +14,20 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// discussionData is the hearts and comments of a photo in an album.
+// discussionData is the template data for the likes (hearts) and comments of a photo in an album.
 type discussionData struct {
 	URL, LiveUpdateURL string
-	CaptionText        string // the caption
-	LikesText          string // who gave one
+	CaptionText        string // the photo's caption
+	LikesText          string // says who liked the photo
 	Comments           []commentEntry
 	LatestComment      *commentEntry
-	Unavailable        bool // they cannot be read just now
-	likedByUser        bool // the person gave a heart
+	Unavailable        bool // the likes and comments cannot be read at the moment
+	likedByUser        bool // the requesting user has liked the photo
 
-	// The form.
+	// The remaining fields describe the comment form.
 	IsExpanded       bool
 	DraftText        string
-	FormIssuedAt     int64 // Unix milliseconds
+	FormIssuedAt     int64 // in Unix milliseconds
 	MaxCommentLength int
 }
 
@@ -36,10 +36,12 @@ type commentEntry struct {
 	AuthorName, TimeText string
 }
 
-// rejectedComment is a comment that was not taken: it is in the form again.
+// rejectedComment is the text of a comment that was not accepted. It is kept so that the form can
+// show it again.
 type rejectedComment string
 
-// addSharingData adds to the page of a photo what has to do with other people.
+// addSharingData adds the data that involves other users to b: the caption, the album actions, the
+// uploader, and the likes and comments.
 func (v *request) addSharingData(ph photos.Photo, b *photoViewerData) error {
 	info, err := v.fs.Stat(v.R.Context(), ph.Path)
 	if err != nil {
@@ -60,19 +62,21 @@ func (v *request) addSharingData(ph photos.Photo, b *photoViewerData) error {
 	return nil
 }
 
-// addedByText names who put a file into the album: a guest, or one of its people.
+// addedByText returns a line that names who added the file to the album: a guest or an album
+// member.
 func (v *request) addedByText(info space.Info) string {
 	if guest := sharelink.CleanGuestName(string(info.Props[sharelink.GuestNameProp])); guest != "" {
 		return v.Translate("album.from.guest", "name", guest)
 	}
-	users, _ := v.Albums.Users() // without them it names nobody
+	users, _ := v.Albums.Users() // on error, no name is shown
 	if name := users.DisplayNames[info.Author]; name != "" {
 		return v.Translate("album.from", "name", name)
 	}
 	return ""
 }
 
-// loadDiscussion reads what was said. The photo is shown whether or not that can be.
+// loadDiscussion reads the likes and comments of a photo. A read error only sets Unavailable, so
+// that the photo is still shown.
 func (v *request) loadDiscussion(photo space.Info) *discussionData {
 	t := &discussionData{URL: v.fileURL("/photo", photo.Path), LiveUpdateURL: v.fileURL("/live/photo", photo.Path), CaptionText: string(photo.Props[album.CaptionProp])}
 	users, errUsers := v.Albums.Users()
@@ -102,7 +106,7 @@ func (v *request) handleLiveDiscussion() error {
 	}
 	return v.ServeLiveFragment(func() (string, <-chan struct{}, error) {
 		changed := v.fs.Changed()
-		if _, err := v.Files.FindAlbum(v.Request, v.spaceName); err != nil { // a stream outlasts a right
+		if _, err := v.Files.FindAlbum(v.Request, v.spaceName); err != nil { // access may be revoked while the stream is open
 			return "", nil, err
 		}
 		info, err := v.fs.Stat(v.R.Context(), v.path)
@@ -114,7 +118,7 @@ func (v *request) handleLiveDiscussion() error {
 	})
 }
 
-// applyReaction takes a heart or a comment, or takes one back.
+// applyReaction adds or removes a like or a comment.
 func (v *request) applyReaction(ph photos.Photo, f *page.Form) error {
 	ctx, photoURL := v.R.Context(), v.fileURL("/photo", ph.Path)
 	thread, err := v.Reactions.ForFile(ctx, v.User.Account, v.spaceName, ph.Path)
@@ -144,7 +148,8 @@ func (v *request) applyReaction(ph photos.Photo, f *page.Form) error {
 	return nil
 }
 
-// formIssuedAt is when a form was given out, now if it does not say.
+// formIssuedAt returns the time at which the form was rendered, or the current time if the form has
+// no valid time.
 func (v *request) formIssuedAt(f *page.Form) time.Time {
 	ms, err := strconv.ParseInt(f.Get("begun"), 10, 64)
 	if at := time.UnixMilli(ms); err == nil && space.IsValidFileTime(at) {

@@ -7,17 +7,17 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// maxDuplicatesShown bounds the copies on one page.
+// maxDuplicatesShown is the maximum number of duplicate files that one page lists.
 const maxDuplicatesShown = 200
 
-// duplicatesData is the photos that lie in more than one place.
+// duplicatesData is the template data for the page of photos that are stored at more than one path.
 type duplicatesData struct {
 	GroupCount int
 	Groups     []duplicateGroup
-	Truncated  bool // than are shown
+	Truncated  bool // whether there are more duplicates than are shown
 }
 
-// duplicateGroup is one photo and its copies.
+// duplicateGroup is one photo and its duplicate files.
 type duplicateGroup struct {
 	Tile
 	KeptPath   string
@@ -38,7 +38,7 @@ func (v *request) handleDuplicates() error {
 		if b.Truncated = b.Truncated || shown < len(g.Paths)-1; shown == 0 {
 			break
 		}
-		i, _ := o.IndexOf(g.Paths[0]) // it has each of its groups
+		i, _ := o.IndexOf(g.Paths[0]) // the timeline contains every path of its groups
 		ph := o.At(i)
 		t := duplicateGroup{Tile: v.newTile(ph, v.Translator.FormatLongDate(ph.Taken)), KeptPath: v.displayPath(g.Paths[0])}
 		for _, path := range g.Paths[1 : 1+shown] {
@@ -49,8 +49,9 @@ func (v *request) handleDuplicates() error {
 	return v.Render("duplicates", page.Page{Title: v.Translate("twins.title"), ActiveTab: "home", Body: b, ExtraStylesheet: "gallery.css"})
 }
 
-// removeDuplicates removes those of the paths that are extra copies now, whatever they were when
-// the page was shown: one of each stays, and has the heart that a copy had.
+// removeDuplicates removes those of paths that are redundant copies at this moment, regardless of
+// what they were when the page was rendered. One file of each group is always kept. If a removed
+// copy was a favourite, the kept file becomes a favourite.
 func (v *request) removeDuplicates(o *photos.Timeline, paths []string, back string) error {
 	var redundant []string
 	groups, _ := o.Duplicates()

@@ -15,24 +15,24 @@ import (
 	"redhen/appliance/frontend/web/user/filesui"
 )
 
-// pageSize is how many photos one page has.
+// pageSize is the number of photos on one page.
 const pageSize = 200
 
-// gridData is one page of photos.
+// gridData is the template data for one page of the photo grid.
 type gridData struct {
 	Title, Space, Query string
-	IsEmpty             bool // there is no photo at all
-	OnlyFavourites      bool // these are the favourites
-	PhotoCount          int  // on all pages
-	MaxSelected         int  // that can be chosen at once
+	IsEmpty             bool // the space has no photos at all
+	OnlyFavourites      bool // the grid shows only favourites
+	PhotoCount          int  // the number of photos on all pages
+	MaxSelected         int  // how many photos can be selected at once
 	Months              []MonthGroup
 	Years               []dateLink
 	NewerURL, OlderURL  string
-	AlbumsEnabled       bool                // there are albums
-	MatchingAlbums      []filesui.AlbumLink // that the search found
+	AlbumsEnabled       bool                // albums are available
+	MatchingAlbums      []filesui.AlbumLink // the albums that match the search
 }
 
-// dateLink leads to a year or a month.
+// dateLink is a navigation link to a year or a month.
 type dateLink struct {
 	Text, URL string
 	IsCurrent bool
@@ -70,8 +70,14 @@ func (v *request) handleGrid() error {
 	return v.Render("photos", page.Page{Title: b.Title, ActiveTab: "home", Body: b, Wide: true, ExtraStylesheet: "gallery.css"})
 }
 
-// pageOffset returns where the page begins that an address asks for: "from" a cursor, "before" one,
-// with the photo "at" a path, or with the end of a year or month ("to"). Past the end it is the last one.
+// pageOffset returns the index of the first photo on the page that params select:
+//
+//   - "from": the page starts at a cursor.
+//   - "before": the page ends just before a cursor.
+//   - "at": the page contains the photo at a path.
+//   - "to": the page starts at the end of a year or month.
+//
+// A position past the end selects the last page.
 func pageOffset(o *photos.Timeline, params url.Values) (i int) {
 	switch {
 	case params.Has("from"):
@@ -95,10 +101,12 @@ func pageOffset(o *photos.Timeline, params url.Values) (i int) {
 	return i
 }
 
-// photoCursor names the place of a photo in the order, whatever comes and goes: "1720884612/Photos/IMG_1.jpg".
+// photoCursor returns a pagination cursor for ph, such as "1720884612/Photos/IMG_1.jpg". The cursor
+// stays valid when photos are added or removed.
 func photoCursor(ph photos.Photo) string { return strconv.FormatInt(ph.Taken.Unix(), 10) + ph.Path }
 
-// seekCursor returns where the photo of a cursor is, or would be; the beginning for nonsense.
+// seekCursor returns the index at which the cursor's photo is, or would be if it existed. It
+// returns 0 for a malformed cursor.
 func seekCursor(o *photos.Timeline, cursor string) int {
 	seconds, path, _ := strings.Cut(cursor, "/")
 	taken, err := strconv.ParseInt(seconds, 10, 64)
@@ -113,8 +121,9 @@ func seekCursor(o *photos.Timeline, cursor string) int {
 	})
 }
 
-// yearLinks lists those that have photos; one that was asked for, or the only one, has its months.
-// A single month needs none.
+// yearLinks returns links to the years that have photos. The year being viewed also gets links to
+// its months if the user navigated to it or if it is the only year. It returns nil if all photos
+// are from a single month.
 func (v *request) yearLinks(o *photos.Timeline, current time.Time) (list []dateLink) {
 	months, expandMonths := o.Months(), v.R.URL.Query().Has("to")
 	if len(months) < 2 {

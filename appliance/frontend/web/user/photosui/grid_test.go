@@ -25,7 +25,8 @@ func TestGrid_EmptyLibraryOffersOnlyUpload(t *testing.T) {
 	}
 }
 
-// Rule: who turns pages sees each photo once, whatever comes and goes meanwhile.
+// TestGrid_PaginationSurvivesAddsAndRemovals checks that a user who pages through the grid sees
+// each photo exactly once, even if photos are added or removed in between.
 func TestGrid_PaginationSurvivesAddsAndRemovals(t *testing.T) {
 	w, b := newTestEnv(t)
 	all := w.addPhotos(410)
@@ -140,7 +141,8 @@ func TestLoadSummary_ReturnsNewestAndPastYears(t *testing.T) {
 	assertContains(t, strip, `href="/photo/ada/2024-07-13.jpg"`, `<span class="caption">2024</span>`)
 }
 
-// BenchmarkGrid is what a box needs for one page of 50,000 photos that are in order.
+// BenchmarkGrid measures the cost of serving one page of a library of 50,000 photos whose timeline
+// is already built.
 func BenchmarkGrid(b *testing.B) {
 	w, client := newTestEnv(b)
 	w.addPhotos(50_000)
@@ -166,7 +168,8 @@ func BenchmarkGrid(b *testing.B) {
 	}
 }
 
-// processCPUTime is the time that processors have spent on this process, whatever else the machine does.
+// processCPUTime returns the CPU time that this process has used, which does not depend on other
+// load on the machine.
 func processCPUTime(b *testing.B) time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

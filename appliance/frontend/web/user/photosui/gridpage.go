@@ -7,19 +7,21 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// MaxSelectedPhotos is how many photos can be chosen at once.
+// MaxSelectedPhotos is the maximum number of photos that can be selected at once.
 const MaxSelectedPhotos = maxSelectedPhotos
 
 // GridPage is one page of the photos of a space.
 type GridPage struct {
-	// Count is how many there are on all pages.
+	// Count is the number of photos on all pages.
 	Count  int
 	Months []MonthGroup
-	// NewerQuery and Older are what the addresses of the pages beside it ask for; empty: there is none.
+	// NewerQuery and OlderQuery are the query strings that select the adjacent pages. Each is empty
+	// if there is no such page.
 	NewerQuery, OlderQuery string
 }
 
-// LoadGridPage returns the page of a space's photos that the address of a request asks for, as "/photos" would.
+// LoadGridPage returns one page of the photos in the named space. The request's query parameters
+// select the page, as they do for "/photos".
 func (p *Pages) LoadGridPage(q *page.Request, name string) (GridPage, error) {
 	v, err := p.newRequest(q, name)
 	if err != nil {
@@ -43,7 +45,8 @@ func (p *Pages) LoadGridPage(q *page.Request, name string) (GridPage, error) {
 	return r, nil
 }
 
-// PathsWithCompanions returns the files of some photos: each with its film and its raw file. What is gone is left out.
+// PathsWithCompanions returns the paths of all files that belong to the photos at paths: each
+// photo, its live video and its raw file. Photos that no longer exist are skipped.
 func PathsWithCompanions(o *photos.Timeline, paths []string) (all []string) {
 	for _, ph := range selectedPhotos(o, paths) {
 		for _, path := range []string{ph.Path, ph.LiveVideoPath, ph.RawPath} {
@@ -55,7 +58,9 @@ func PathsWithCompanions(o *photos.Timeline, paths []string) (all []string) {
 	return all
 }
 
-// ThumbnailUploadURLFunc returns the Draw of an Inbox into a space.
+// ThumbnailUploadURLFunc returns a function for [filesui.UploadTarget.ThumbnailUploadURL] for
+// uploads into the named space. The function returns the URL to which the browser posts a thumbnail
+// that it has rendered, or "" if none is needed.
 func ThumbnailUploadURLFunc(name string) func(file, id string) string {
 	return func(file, id string) string {
 		if !needsBrowserThumbnail(file) {

@@ -14,10 +14,11 @@ import (
 	"redhen/appliance/media/photometa"
 )
 
-// imageTimeout is how long a picture may take to be made.
+// imageTimeout limits how long generating an image may take.
 const imageTimeout = time.Minute
 
-// handleThumbnail answers with the small picture of a photo. Whatever is in the way, a row has no broken pictures.
+// handleThumbnail serves the thumbnail of a photo. On any error other than a missing file it serves
+// a placeholder icon, so that the grid never shows a broken image.
 func (v *request) handleThumbnail() error {
 	ctx, cancel := context.WithTimeout(v.R.Context(), imageTimeout)
 	defer cancel()
@@ -31,8 +32,8 @@ func (v *request) handleThumbnail() error {
 	return v.writeImage("image/jpeg", jpeg, final)
 }
 
-// handleFullScreenImage answers with the large picture of a photo. Without one it leads to the photo itself,
-// if browsers know its kind, or has the small one.
+// handleFullScreenImage serves the full-screen image of a photo. If there is no such image, it
+// redirects to the original if browsers support its format, and serves the thumbnail otherwise.
 func (v *request) handleFullScreenImage() error {
 	ctx, cancel := context.WithTimeout(v.R.Context(), imageTimeout)
 	defer cancel()
@@ -47,14 +48,16 @@ func (v *request) handleFullScreenImage() error {
 	return v.handleThumbnail()
 }
 
-// isBrowserImage reports whether the bytes begin as a picture that browsers show.
+// isBrowserImage reports whether the file's first bytes identify an image format that browsers can
+// display.
 func (v *request) isBrowserImage() bool {
 	k, err := v.sniffFileType()
 	return err == nil && k.Category == filetype.Image && k.CanDisplayInline()
 }
 
-// isUndisplayable reports whether neither a box nor a browser can show a photo. One that was not tried yet
-// is so if its name promises a common picture and its bytes are none.
+// isUndisplayable reports whether neither a box nor a browser can display ph. A photo that no box
+// has tried to decode yet counts as undisplayable if its name suggests a common image format but
+// its content is not an image.
 func (v *request) isUndisplayable(ph photos.Photo) bool {
 	if typeByName, _ := filetype.FromName(ph.Path); ph.IsVideo || ph.HasThumbnail || !ph.ThumbnailUnavailable && !typeByName.CanDisplayInline() {
 		return false
@@ -73,7 +76,8 @@ func (v *request) sniffFileType() (filetype.Type, error) {
 	return filetype.Detect("", head), err
 }
 
-// writeImage answers with a picture. A final one is kept by the browser, if its address names a version.
+// writeImage writes an image response. The browser may cache a final image if the URL names a
+// version.
 func (v *request) writeImage(contentType string, data []byte, final bool) error {
 	h := v.W.Header()
 	h.Set("Content-Type", contentType)
@@ -81,11 +85,12 @@ func (v *request) writeImage(contentType string, data []byte, final bool) error 
 	if h.Set("Cache-Control", "no-store"); final && v.R.URL.Query().Has("v") {
 		h.Set("Cache-Control", "private, max-age=31536000, immutable")
 	}
-	v.W.Write(data) // the browser may have left
+	v.W.Write(data) // the browser may have disconnected
 	return nil
 }
 
-// placeholderSVG is the drawing for what has no picture, in a grey that suits day and night.
+// placeholderSVG returns the SVG image for a photo or video that has no thumbnail. Its grey suits
+// both the light and the dark theme.
 func placeholderSVG(path string) []byte {
 	symbol := `<path d="m141 137 13-16 9 10 6-7 10 13z" fill="#9c8d7e"/><circle cx="169" cy="111" r="4.500" fill="#9c8d7e"/>`
 	if _, name := space.Split(path); photometa.KindOf(name) == photometa.Video {
@@ -95,7 +100,7 @@ func placeholderSVG(path string) []byte {
 		`<rect x="130" y="95" width="60" height="50" rx="8" fill="none" stroke="#9c8d7e" stroke-width="4"/>` + symbol + `</svg>`)
 }
 
-// handleThumbnailUpload takes a print that a browser drew.
+// handleThumbnailUpload accepts a thumbnail that a browser has rendered.
 func (v *request) handleThumbnailUpload() error {
 	err := v.Library.UploadThumbnail(v.R.Context(), v.fs, v.path, v.R.Body)
 	switch {
@@ -109,7 +114,9 @@ func (v *request) handleThumbnailUpload() error {
 	return nil
 }
 
-// handleThumbnailForUploadID is offer for what was just uploaded: its sender does not know where it went.
+// handleThumbnailForUploadID is like handleThumbnailUpload for a file that was just uploaded. It
+// identifies the file by its upload ID, because the uploader does not know the path at which the
+// file was stored.
 func (v *request) handleThumbnailForUploadID() error {
 	info, err := v.Files.UploadedFile(v.Request, v.R.PathValue("id"))
 	if err != nil {

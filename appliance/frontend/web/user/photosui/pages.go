@@ -1,12 +1,15 @@
-// Package photosui is the pages of people's photos: all of them by month, one on the whole screen,
-// adding some, and duplicates. Package web has checked who asks.
+// Package photosui serves the photo pages: a grid of all photos by month, a full-screen viewer,
+// uploads, and the list of duplicates. Package web authenticates the user before these handlers
+// run.
 //
-// Any other page can show photos in the same rows. Its handler asks for a Glance, and its
-// template has "photo-needs" once, and then some of:
+// Any other page can show photos in the same grid. Its handler calls [Pages.LoadSummary]. Its
+// template includes "photo-needs" once, followed by any of these:
 //
-//	{{template "photo-months" .Months}}   rows below the names of their months
-//	{{template "photo-strip" .Week}}      one row that is moved sideways
-//	{{template "photo-add"}}              the form "Add photos"; once, and beside no other upload
+//	{{template "photo-months" .Months}}             a grid with a heading for each month
+//	{{template "photo-strip" .ThisWeekInPastYears}} one row that scrolls horizontally
+//	{{template "photo-add"}}                        the "Add photos" form
+//
+// The "Add photos" form may appear only once, and not on a page that has another upload form.
 package photosui
 
 import (
@@ -21,23 +24,25 @@ import (
 	"redhen/appliance/frontend/web/user/filesui"
 )
 
-// Templates are the pages.
+// Templates holds the HTML templates of the photo pages.
 //
 //go:embed templates
 var Templates embed.FS
 
-// Pages are the pages; all fields but the last two are needed. They are safe for concurrent use.
+// Pages serves the photo pages. All fields except Albums and Reactions are required. It is safe for
+// concurrent use.
 type Pages struct {
 	Library *photos.Library
 	Spaces  filesui.SpaceOpener
-	// Files takes the uploads and packs the zips.
+	// Files handles uploads and creates zip archives.
 	Files *filesui.Pages
-	// Albums and Talk are nil where people have their own photos alone.
+	// Albums and Reactions are nil if shared albums are not available, so that users see only their
+	// own photos.
 	Albums    *album.Albums
 	Reactions *album.ReactionStore
 }
 
-// Routes lists what people who are logged in may open, and send.
+// Routes returns the handlers by URL pattern. All of them require a login.
 func (p *Pages) Routes() map[string]page.Handler {
 	return map[string]page.Handler{
 		"GET /photos":            p.handler((*request).handleGrid),
@@ -58,15 +63,16 @@ func (p *Pages) Routes() map[string]page.Handler {
 	}
 }
 
-// request is one request, and the space that it is about as the person may see it.
+// request is one request to a photo page, together with the user's view of the space that it refers
+// to.
 type request struct {
 	*Pages
 	*page.Request
 	spaceName   string
-	path        string // clean
+	path        string // a cleaned path
 	fs          *space.FS
-	album       *album.Album // nil: the photos are the person's own
-	searchQuery string       // what is searched for; links keep it
+	album       *album.Album // nil for the user's own photos
+	searchQuery string       // the search query, which links preserve
 }
 
 func (p *Pages) handler(fn func(*request) error) page.Handler {
@@ -92,7 +98,7 @@ func (p *Pages) newRequest(q *page.Request, name string) (*request, error) {
 	return &request{Pages: p, Request: q, spaceName: name, fs: fs, album: a}, err
 }
 
-// gridURL is the address of the page that has all photos of the space.
+// gridURL returns the URL of the page that shows all photos of the space.
 func (v *request) gridURL() string {
 	if v.album != nil {
 		return "/albums/" + v.spaceName
@@ -104,13 +110,14 @@ func (v *request) loadTimeline() (*photos.Timeline, error) {
 	return v.Library.LoadTimeline(v.R.Context(), v.fs)
 }
 
-// fileURL is the address of a clean path below a door, such as "/photo".
+// fileURL returns the URL of a cleaned path under a route, such as "/photo".
 func (v *request) fileURL(route, path string) string {
 	u := url.URL{Path: route + "/" + v.spaceName + path}
 	return u.EscapedPath()
 }
 
-// withQuery returns an address that asks for pairs of name and value, and keeps the search.
+// withQuery returns address with a query string that consists of the given name-value pairs and the
+// current search query.
 func (v *request) withQuery(address string, pairs ...string) string {
 	if len(pairs) == 0 && v.searchQuery == "" {
 		return address

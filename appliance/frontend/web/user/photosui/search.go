@@ -11,17 +11,18 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// maxQueryWords bounds a search.
+// maxQueryWords is the maximum number of words in a search query.
 const maxQueryWords = 12
 
-// normalizeQuery is what counts of what somebody typed.
+// normalizeQuery collapses the white space in input and truncates it to maxQueryWords words.
 func normalizeQuery(input string) string {
 	list := strings.Fields(input)
 	return strings.Join(list[:min(len(list), maxQueryWords)], " ")
 }
 
-// searchTimeline returns what a query finds. Where its words find nothing by what they mean, they are
-// parts of names: a folder may be called "Aunt May", and a photo "IMG_2019".
+// searchTimeline returns the photos that match query, and the filter that it used. If interpreting
+// the words as dates finds nothing, it matches them against paths instead: a folder may be called
+// "Aunt May", and a photo "IMG_2019".
 func searchTimeline(all *photos.Timeline, query string) (*photos.Timeline, photos.Filter) {
 	f := parseFilter(query)
 	found := all.Where(f)
@@ -31,7 +32,8 @@ func searchTimeline(all *photos.Timeline, query string) (*photos.Timeline, photo
 	return found, f
 }
 
-// parseFilter reads a query in any language that the pages speak: "july 2024", "2024-07", "Filme Ostsee".
+// parseFilter parses a query in any supported language, such as "july 2024", "2024-07" or "Filme
+// Ostsee".
 func parseFilter(query string) (f photos.Filter) {
 	var rest []string
 	for word := range strings.FieldsSeq(query) {
@@ -43,7 +45,8 @@ func parseFilter(query string) (f photos.Filter) {
 	return f
 }
 
-// applyKeyword adds what a word means to a filter; false when it means nothing more.
+// applyKeyword adds word to f if it names a year, a month, favourites or videos. It returns false
+// if word adds no such condition.
 func applyKeyword(f *photos.Filter, word string) bool {
 	if t, err := time.Parse("2006-01", word); err == nil && f.Year == 0 && f.Month == 0 && isPlausibleYear(t.Year()) {
 		f.Year, f.Month = t.Year(), t.Month()
@@ -69,7 +72,8 @@ func applyKeyword(f *photos.Filter, word string) bool {
 	return false
 }
 
-// parseMonthName returns the month of a name, long or short; zero for none.
+// parseMonthName returns the month with the given full or abbreviated name, or zero if there is
+// none.
 func parseMonthName(w *i18n.Translator, word string) time.Month {
 	for m := 1; m <= 12; m++ {
 		long, short := w.Translate(fmt.Sprint("month.long.", m)), strings.TrimSuffix(w.Translate(fmt.Sprint("month.", m)), ".")
@@ -80,5 +84,6 @@ func parseMonthName(w *i18n.Translator, word string) time.Month {
 	return 0
 }
 
-// isPlausibleYear reports whether a photo can be of a year: the first one is of 1826.
+// isPlausibleYear reports whether a photo can have been taken in year. The first photograph dates
+// from 1826.
 func isPlausibleYear(year int) bool { return year >= 1826 && year < 2100 }

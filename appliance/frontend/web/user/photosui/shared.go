@@ -1,9 +1,10 @@
 package photosui
 
-// What the pages for visitors share with these, so that their rows look the same.
+// The guest pages use the functions in this file so that their grids look the same as these.
 
-// AspectRatioClass returns that of a Shot for a size in pixels.
+// AspectRatioClass returns the value of [Tile.AspectClass] for an image of the given size in
+// pixels.
 func AspectRatioClass(width, height int) string { return nearestAspectClass(width, height) }
 
-// PlaceholderIcon returns the SVG that stands for a photo or film without a picture.
+// PlaceholderIcon returns the SVG image that is shown for a photo or video that has no thumbnail.
 func PlaceholderIcon(path string) []byte { return placeholderSVG(path) }

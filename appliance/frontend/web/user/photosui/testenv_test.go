@@ -32,7 +32,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// testEnv is the pages over spaces in memory, with no circle around them.
+// testEnv runs the photo pages on in-memory spaces, without a circle.
 type testEnv struct {
 	t      testing.TB
 	pages  *Pages
@@ -40,7 +40,7 @@ type testEnv struct {
 	stores map[string]*spacetest.Store
 }
 
-// newTestEnv returns a new world, and a browser at which Ada is logged in.
+// newTestEnv returns a new test environment and a browser in which the user Ada is logged in.
 func newTestEnv(t testing.TB) (*testEnv, *testBrowser) {
 	t.Helper()
 	w := &testEnv{t: t, stores: map[string]*spacetest.Store{}}
@@ -50,7 +50,7 @@ func newTestEnv(t testing.TB) (*testEnv, *testBrowser) {
 	w.site, err = page.New(page.Config{
 		Circle: w, HostNames: func() []string { return nil }, PublicDomain: func() string { return "" },
 		Logger: slog.New(slog.DiscardHandler), Now: time.Now, MonotonicNow: time.Now, Languages: i18n.Languages(),
-	}, Templates, filesui.Templates, os.DirFS("../..")) // web has the page that says what went wrong
+	}, Templates, filesui.Templates, os.DirFS("../..")) // package web has the error page template
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,11 +89,11 @@ func (w *testEnv) storeFor(name string) *spacetest.Store {
 	return s
 }
 
-// testBrowser is that of somebody who is logged in: it follows redirects.
+// testBrowser simulates the browser of a logged-in user. It follows redirects.
 type testBrowser struct {
 	t          testing.TB
 	server     *http.ServeMux
-	currentURL string // where it is
+	currentURL string // the current URL
 }
 
 func (w *testEnv) newBrowser(login string) *testBrowser {
@@ -116,7 +116,8 @@ func (b *testBrowser) do(r *http.Request) *http.Response {
 	return rec.Result()
 }
 
-// doAndFollow returns the text and the status of the page that a request leads to.
+// doAndFollow sends r, follows any redirects, and returns the body and status code of the final
+// page.
 func (b *testBrowser) doAndFollow(r *http.Request) (string, int) {
 	b.currentURL = r.RequestURI
 	res := b.do(r)
@@ -145,7 +146,7 @@ func (b *testBrowser) readBody(res *http.Response) string {
 	return string(text)
 }
 
-// postForm sends a form as a browser does, and returns the page that follows.
+// postForm submits a form, given as name-value pairs, and returns the resulting page.
 func (b *testBrowser) postForm(path string, pairs ...string) (string, int) {
 	values := url.Values{}
 	for i := 0; i+1 < len(pairs); i += 2 {
@@ -154,7 +155,7 @@ func (b *testBrowser) postForm(path string, pairs ...string) (string, int) {
 	return b.postBody(path, "application/x-www-form-urlencoded", strings.NewReader(values.Encode()))
 }
 
-// uploadFiles sends files, given as pairs of name and content.
+// uploadFiles uploads files, given as pairs of name and content.
 func (b *testBrowser) uploadFiles(path, field string, pairs ...string) (string, int) {
 	var body bytes.Buffer
 	mw := multipart.NewWriter(&body)
@@ -169,7 +170,7 @@ func (b *testBrowser) uploadFiles(path, field string, pairs ...string) (string, 
 	return b.postBody(path, mw.FormDataContentType(), &body)
 }
 
-// assertContains reports what a page lacks of what it should say.
+// assertContains reports an error for each of wants that body does not contain.
 func assertContains(t *testing.T, body string, wants ...string) {
 	t.Helper()
 	for _, want := range wants {
@@ -181,12 +182,12 @@ func assertContains(t *testing.T, body string, wants ...string) {
 	}
 }
 
-// adaFS is Ada's own view of her files.
+// adaFS returns Ada's view of her own space.
 func (w *testEnv) adaFS() *space.FS {
 	return space.New(space.Config{Store: w.storeFor("ada"), Account: accountIDFor("ada")})
 }
 
-// writeFile gives Ada a file.
+// writeFile writes a file to Ada's space.
 func (w *testEnv) writeFile(path string, content []byte) {
 	w.t.Helper()
 	dir, _ := space.Split(path)
@@ -199,14 +200,14 @@ func (w *testEnv) writeFile(path string, content []byte) {
 	}
 }
 
-// hasFile reports whether Ada has a file.
+// hasFile reports whether Ada's space has a file at path.
 func (w *testEnv) hasFile(path string) bool {
 	_, err := w.adaFS().Stat(w.t.Context(), path)
 	return err == nil
 }
 
-// addPhotos gives Ada n photos, one every three hours before 2026, and returns their paths, the newest first.
-// Their bytes tell nothing.
+// addPhotos adds n photos to Ada's space, one for every three hours before 2026, and returns their
+// paths, newest first. The files contain no metadata, so their dates come from their names.
 func (w *testEnv) addPhotos(n int) (paths []string) {
 	for i := range n {
 		at := time.Date(2025, 12, 31, 12, 0, 0, 0, time.UTC).Add(-3 * time.Hour * time.Duration(i))
@@ -216,7 +217,7 @@ func (w *testEnv) addPhotos(n int) (paths []string) {
 	return paths
 }
 
-// gridPaths returns the paths of the photos in the rows of a page.
+// gridPaths returns the paths of the photos in the grid of a page.
 func gridPaths(body string) (paths []string) {
 	for _, m := range regexp.MustCompile(`<li [^>]*><a href="/photo/ada([^"?]*)`).FindAllStringSubmatch(body, -1) {
 		path, _ := url.PathUnescape(html.UnescapeString(m[1]))
@@ -225,7 +226,8 @@ func gridPaths(body string) (paths []string) {
 	return paths
 }
 
-// linkTarget returns where the link with an attribute leads, empty when there is none.
+// linkTarget returns the target of the link that has the given attribute, or "" if there is no such
+// link.
 func linkTarget(body, attribute string) string {
 	if m := regexp.MustCompile(regexp.QuoteMeta(attribute) + ` href="([^"]*)"`).FindStringSubmatch(body); m != nil {
 		return html.UnescapeString(m[1])
@@ -233,7 +235,7 @@ func linkTarget(body, attribute string) string {
 	return ""
 }
 
-// submitUndo sends the form of a page's note.
+// submitUndo submits the undo form in the flash message of a page and returns the resulting page.
 func (b *testBrowser) submitUndo(body string) string {
 	b.t.Helper()
 	_, form, _ := strings.Cut(body, `<div class="note`)
@@ -246,7 +248,8 @@ func (b *testBrowser) submitUndo(body string) string {
 	return body
 }
 
-// testJPEG returns a JPEG of a day at noon; each seed gives other bytes.
+// testJPEG returns a JPEG that was taken at noon on the given day. Each seed produces different
+// bytes.
 func testJPEG(seed int, day string) []byte {
 	when, _ := time.Parse(time.DateTime, day+" 12:00:00")
 	return phototest.Photo{Seed: seed, TakenAt: when}.JPEG()

@@ -13,44 +13,49 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// Tile is one photo of a row.
+// Tile is the template data for one photo in a grid.
 type Tile struct {
-	// ID is its name on the page, by which links lead to it; it may be empty.
+	// ID is the HTML element ID, which links use as a fragment. It may be empty.
 	ID string
-	// URL is the page that shows it, Print its small picture, Alt what is read out for it.
+	// URL is the address of the photo's page, and ThumbnailURL is the address of its thumbnail. Alt
+	// is the text for screen readers.
 	URL, ThumbnailURL, Alt string
-	// AspectClass is the class of photos.css that is nearest to its own.
+	// AspectClass is the class in photos.css that is closest to the photo's aspect ratio.
 	AspectClass string
-	// Caption is written on it.
+	// Caption is text that is displayed on top of the photo.
 	Caption string
-	// RenderSourceURL is the original, if a browser is to make the print of it.
+	// RenderSourceURL is the URL of the original file if the browser should render the thumbnail.
+	// Otherwise it is empty.
 	RenderSourceURL string
-	// ThumbnailPending says that its print is yet to be made: until then it may be blurred.
+	// ThumbnailPending is true if the thumbnail has not been generated yet. Until then the tile may
+	// be blurred.
 	ThumbnailPending                  bool
 	IsVideo, IsLivePhoto, IsFavourite bool
-	// Path is that of its file.
+	// Path is the path of the photo's file.
 	Path string
-	// CommentCount counts those that it has in an album.
+	// CommentCount is the number of comments on the photo in an album.
 	CommentCount int
 }
 
-// MonthGroup is photos of one month.
+// MonthGroup holds the photos of one month.
 type MonthGroup struct {
 	ID, Name, Year string // "2024-07", "July", "2024"
 	Tiles          []Tile
 }
 
-// PhotoSummary is some of a person's photos.
+// PhotoSummary is a selection of a user's photos for display on other pages.
 type PhotoSummary struct {
-	// Count is how many there are in all.
+	// Count is the total number of photos.
 	Count int
-	// Months has the newest ones.
+	// Months holds the newest photos, grouped by month.
 	Months []MonthGroup
-	// ThisWeekInPastYears has some of this week in other years, each with its year.
+	// ThisWeekInPastYears holds some photos that were taken in this week of earlier years. Each has
+	// its year as a caption.
 	ThisWeekInPastYears []Tile
 }
 
-// LoadSummary returns so many of the newest photos of whoever asks, and so many of this week in other years.
+// LoadSummary returns up to maxNewest of the requesting user's newest photos, and up to
+// maxPastYears photos from this week in earlier years.
 func (p *Pages) LoadSummary(q *page.Request, maxNewest, maxPastYears int) (PhotoSummary, error) {
 	v, err := p.newRequest(q, q.User.LoginName)
 	if err != nil {
@@ -69,7 +74,7 @@ func (p *Pages) LoadSummary(q *page.Request, maxNewest, maxPastYears int) (Photo
 	return g, nil
 }
 
-// groupByMonth returns a part of an order.
+// groupByMonth returns tiles for the photos with indexes in [from, to), grouped by month.
 func (v *request) groupByMonth(o *photos.Timeline, from, to int) (list []MonthGroup) {
 	var day time.Time
 	var dateText string
@@ -91,7 +96,7 @@ func (v *request) monthName(m time.Month) string {
 	return v.Translate(fmt.Sprint("month.long.", int(m)))
 }
 
-// newTile describes a photo; day is its date in words.
+// newTile returns the tile for ph. dateText is the photo's formatted date.
 func (v *request) newTile(ph photos.Photo, dateText string) Tile {
 	_, name := space.Split(ph.Path)
 	s := Tile{
@@ -114,14 +119,16 @@ func (v *request) newTile(ph photos.Photo, dateText string) Tile {
 	return s
 }
 
-// needsBrowserThumbnail reports whether a browser may be able to draw a file that a box cannot.
+// needsBrowserThumbnail reports whether a browser may be able to render a thumbnail of a file that
+// a box cannot decode.
 func needsBrowserThumbnail(name string) bool {
 	k, _ := filetype.FromName(name)
 	return k.Category == filetype.Video && k.CanDisplayInline() || k.MediaType == "image/avif"
 }
 
-// nearestAspectClass returns the nearest of the shapes that photos.css has, which are named by their width
-// at a height of 100. So panoramas and slivers are cut to what fits a row.
+// nearestAspectClass returns the class in photos.css that is closest to the aspect ratio of an
+// image. The classes are named after their width at a height of 100. Panoramas and very narrow
+// images are therefore cropped to fit a row.
 func nearestAspectClass(width, height int) string {
 	if width <= 0 || height <= 0 {
 		return "r133"

@@ -15,10 +15,11 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// photosRoot is the folder into which photos are added.
+// photosRoot is the folder under which uploaded photos are stored.
 const photosRoot = "/Photos"
 
-// newUploadInbox takes what is added.
+// newUploadInbox returns the upload handler configuration for photos. It stores each photo or video
+// in a folder for the year and month in which it was taken.
 func newUploadInbox(q *page.Request) *filesui.UploadTarget {
 	now := q.Now
 	return &filesui.UploadTarget{
@@ -41,8 +42,9 @@ func newUploadInbox(q *page.Request) *filesui.UploadTarget {
 	}
 }
 
-// captureTime returns the clock on the wall where kept bytes were taken; modified, which is in the
-// zone of the house, when neither they nor their name tell.
+// captureTime returns the local wall-clock time at which the staged content c was taken. If neither
+// the content nor the file name contains a date, it returns modified, which is in the time zone of
+// the house.
 func captureTime(ctx context.Context, fs *space.FS, name string, c manifest.Content, modified time.Time) time.Time {
 	staged := fs.OpenStaged(ctx, c)
 	defer staged.Close()
@@ -59,7 +61,8 @@ func captureTime(ctx context.Context, fs *space.FS, name string, c manifest.Cont
 	return meta.TakenAt
 }
 
-// reportUploads leads to the photos and says what came; a zip that came alone leads to what is in it.
+// reportUploads redirects to the photo grid with a message about the uploaded files. If only zip
+// archives were uploaded, it redirects to the import page for the first archive instead.
 func reportUploads(q *page.Request, a filesui.UploadResult) error {
 	var others, zips []space.Info
 	for _, info := range a.Files {

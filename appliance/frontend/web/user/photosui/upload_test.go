@@ -29,7 +29,7 @@ func TestUpload_StoresPhotosInMonthFolders(t *testing.T) {
 	}
 }
 
-// uploadResponse is an answer of the protocol of uploads.
+// uploadResponse is a response of the resumable upload protocol.
 type uploadResponse struct {
 	ID, Begin, Draw string
 	At              int

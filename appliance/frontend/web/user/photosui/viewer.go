@@ -13,30 +13,31 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// photoViewerData is one photo on the whole screen.
+// photoViewerData is the template data for the full-screen view of one photo.
 type photoViewerData struct {
 	Tile
 	TakenAt                                      time.Time
 	DateText, FileName, FolderPath, MetadataText string
 	BackURL, OriginalURL, FolderURL              string
-	FullScreenURL                                string // its large picture
-	PlaceholderURL                               string // what is seen until that is here; may be empty
-	LiveVideoURL                                 string // the film of a live photo
-	IsPlayable                                   bool   // it is a film that browsers may know
-	IsUndisplayable                              bool   // there is no picture of it, and there will be none
+	FullScreenURL                                string // the full-screen image
+	PlaceholderURL                               string // shown while the full-screen image loads; may be empty
+	LiveVideoURL                                 string // the video of a live photo
+	IsPlayable                                   bool   // it is a video in a format that browsers may support
+	IsUndisplayable                              bool   // no image of it exists or can be generated
 	Newer, Older                                 *adjacentPhoto
-	CaptionText                                  string          // its caption
-	AddedBy                                      string          // who put it into an album
-	ReadOnly                                     bool            // it is not the person's to change
-	AddToAlbumURL, SaveCopyURL                   string          // where it is shown to somebody, and kept from an album; one is empty
+	CaptionText                                  string          // the photo's caption
+	AddedBy                                      string          // says who added the photo to the album
+	ReadOnly                                     bool            // the user may not modify the photo
+	AddToAlbumURL, SaveCopyURL                   string          // for own photos and album photos respectively; the other is empty
 	Discussion                                   *discussionData // nil outside of albums
 }
 
-// adjacentPhoto is the photo beside one.
+// adjacentPhoto holds the page URL and the image URL of the previous or next photo.
 type adjacentPhoto struct{ URL, ImageURL string }
 
-// findPhoto returns the order that the photo of the address is seen in, and its place there.
-// One that has left what was searched for is seen among all.
+// findPhoto returns the timeline in which the requested photo is viewed, and the photo's index in
+// it. If the photo no longer matches the search, findPhoto clears the search and returns the full
+// timeline.
 func (v *request) findPhoto() (o *photos.Timeline, i int, err error) {
 	all, err := v.loadTimeline()
 	if err != nil {
@@ -53,7 +54,8 @@ func (v *request) findPhoto() (o *photos.Timeline, i int, err error) {
 	return nil, 0, errNotAPhoto
 }
 
-// errNotAPhoto says that a path is not among the photos, whatever else it may be.
+// errNotAPhoto means that a path is not in the timeline. The path may still exist as another kind
+// of file.
 var errNotAPhoto = fmt.Errorf("no photo: %w", space.ErrNotFound)
 
 func (v *request) handlePhoto() error {
@@ -88,7 +90,7 @@ func (v *request) newViewerData(ph photos.Photo) photoViewerData {
 		b.FolderPath = v.album.Title + " / " + b.FolderPath
 	}
 	b.BackURL = v.withQuery(v.gridURL(), "at", ph.Path) + "#" + b.ID
-	if ph.HasThumbnail && k.MediaType != "image/gif" && k.MediaType != "image/avif" { // those may be clear, and let it through
+	if ph.HasThumbnail && k.MediaType != "image/gif" && k.MediaType != "image/avif" { // GIF and AVIF may be transparent, so a placeholder would show through
 		b.PlaceholderURL = b.ThumbnailURL
 	}
 	if ph.LiveVideoPath != "" {
@@ -97,7 +99,8 @@ func (v *request) newViewerData(ph photos.Photo) photoViewerData {
 	return b
 }
 
-// fullScreenURL is the address of the large picture: the original, where that may move or only browsers decode it.
+// fullScreenURL returns the URL of the full-screen image. That is the original file if the image
+// may be animated (GIF) or if only browsers can decode it (AVIF).
 func (v *request) fullScreenURL(ph photos.Photo) string {
 	if k, _ := filetype.FromName(ph.Path); k.MediaType == "image/gif" || k.MediaType == "image/avif" {
 		return v.fileURL("/get", ph.Path)
@@ -113,7 +116,7 @@ func (v *request) adjacentPhotoAt(o *photos.Timeline, i int) *adjacentPhoto {
 	return &adjacentPhoto{URL: v.withQuery(v.fileURL("/photo", ph.Path)), ImageURL: v.fullScreenURL(ph)}
 }
 
-// displayPath is a path as people read it: "Photos / 2024 / 07".
+// displayPath formats a path for display, such as "Photos / 2024 / 07".
 func (v *request) displayPath(path string) string {
 	if path == "/" {
 		if v.album != nil {
@@ -124,7 +127,8 @@ func (v *request) displayPath(path string) string {
 	return strings.ReplaceAll(collation.DisplayName(path[1:]), "/", " / ")
 }
 
-// metadataText is what is known of a photo, in one line.
+// metadataText returns one line with the duration, dimensions and file size of ph, as far as they
+// are known.
 func (v *request) metadataText(ph photos.Photo) string {
 	var list []string
 	if seconds := int(ph.Duration.Round(time.Second).Seconds()); ph.IsVideo && seconds > 0 {
@@ -136,7 +140,7 @@ func (v *request) metadataText(ph photos.Photo) string {
 	return strings.Join(append(list, v.Translator.FormatBytes(ph.Size)), " · ")
 }
 
-// handlePhotoAction does what a form beside one photo asks for.
+// handlePhotoAction handles the forms of the photo viewer: like, comment, set the date, and remove.
 func (v *request) handlePhotoAction() error {
 	f, err := v.ParseForm()
 	if err != nil {
@@ -165,7 +169,8 @@ func (v *request) handlePhotoAction() error {
 	return space.ErrNotFound
 }
 
-// urlAfterRemoval is the page that is seen when a photo is gone.
+// urlAfterRemoval returns the URL to show after the photo at index i has been removed: an adjacent
+// photo, or the grid if there is none.
 func (v *request) urlAfterRemoval(o *photos.Timeline, i int) string {
 	for _, adjacent := range []int{i + 1, i - 1} {
 		if n := v.adjacentPhotoAt(o, adjacent); n != nil {
@@ -185,7 +190,7 @@ func (v *request) setCaptureDate(ph photos.Photo, f *page.Form, photoURL string)
 		v.RedirectFlash(photoURL, page.Flash{IsError: true, Text: v.Translate("photo.date.wrong")})
 		return nil
 	}
-	when = when.Add(time.Duration(ph.Taken.Second()) * time.Second) // photos of one minute keep their order
+	when = when.Add(time.Duration(ph.Taken.Second()) * time.Second) // keep the order of photos taken within one minute
 	if err := v.Library.SetDateTaken(v.R.Context(), v.fs, ph.Path, when); err != nil {
 		return err
 	}

@@ -55,7 +55,8 @@ func TestViewer_SetsFavouriteAndDate(t *testing.T) {
 	}
 }
 
-// Rule: a photo that is removed is not seen any more, nor is its film or a copy; and all come back.
+// TestRemove_CoversAllFilesAndCanBeUndone checks that removing a photo also removes its live video
+// and its duplicates, and that undo restores all of them.
 func TestRemove_CoversAllFilesAndCanBeUndone(t *testing.T) {
 	w, b := newTestEnv(t)
 	w.writeFile("/a.jpg", testJPEG(1, "2024-07-14"))
@@ -68,7 +69,7 @@ func TestRemove_CoversAllFilesAndCanBeUndone(t *testing.T) {
 		t.Errorf("still shown: %q", gridPaths(grid))
 	}
 	assertContains(t, b.submitUndo(body), "The photo is back.", "<h1>14 July 2024", `href="/get/ada/a.mov"`)
-	assertContains(t, b.submitUndo(body), "<h1>14 July 2024") // twice does no harm
+	assertContains(t, b.submitUndo(body), "<h1>14 July 2024") // undoing twice is harmless
 	body, _ = b.postForm("/photos/several", "what", "remove", "pick", "/a.jpg", "pick", "/b.jpg", "pick", "/gone.jpg", "back", "/photos")
 	assertContains(t, body, "2 photos are removed.", "No photos yet")
 	if assertContains(t, b.submitUndo(body), "2 photos are back."); !w.hasFile("/Old/copy.jpg") {
@@ -96,7 +97,8 @@ func TestBulkAction_FavouritesAndZip(t *testing.T) {
 	}
 }
 
-// Rule: of equal files one always stays, with the heart, whatever a form says.
+// TestDuplicates_AlwaysKeepsOneCopy checks that one of a set of identical files is always kept and
+// inherits the favourite flag, whatever the form selects.
 func TestDuplicates_AlwaysKeepsOneCopy(t *testing.T) {
 	w, b := newTestEnv(t)
 	for _, path := range []string{"/a.jpg", "/Old/a copy.jpg", "/Old/a copy 2.jpg"} {
@@ -148,7 +150,7 @@ func TestThumbnails_CachingPlaceholdersAndUpload(t *testing.T) {
 func TestPhotos_RequireAccessToSpace(t *testing.T) {
 	w, b := newTestEnv(t)
 	w.writeFile("/a.jpg", testJPEG(1, "2024-07-14"))
-	b.get("/print/ada/a.jpg") // it is made
+	b.get("/print/ada/a.jpg") // generates the thumbnail
 	b.get("/screen/ada/a.jpg")
 	ben := w.newBrowser("ben")
 	for _, address := range []string{"GET /photo/ada/a.jpg", "GET /print/ada/a.jpg", "GET /screen/ada/a.jpg", "GET /print/ben/a.jpg", "POST /print/ada/a.jpg", "POST /photo/ada/a.jpg?what=remove"} {

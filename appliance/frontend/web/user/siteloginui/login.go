@@ -1,4 +1,5 @@
-// Package siteloginui is the page on which a person of the circle shows a site at its own host name who they are.
+// Package siteloginui serves the consent page on which a user of the circle logs in to a website
+// that is hosted under its own host name. Logging in tells the site who the user is.
 package siteloginui
 
 import (
@@ -15,19 +16,22 @@ import (
 	"redhen/appliance/frontend/sitehost/access"
 )
 
-// Templates has the page.
+// Templates holds the HTML template of the consent page.
 //
 //go:embed templates
 var Templates embed.FS
 
-// consentCookieName has a mark for each person and site of which this browser has asked, the newest first.
+// The consent cookie holds one token for each pair of user and site for which consent was given in
+// this browser, newest first.
 const (
 	consentCookieName   = "__Host-redhen_shown"
 	maxConsentTokens    = 100
-	consentCookieMaxAge = 400 * 24 * 60 * 60 // seconds; browsers keep none longer
+	consentCookieMaxAge = 400 * 24 * 60 * 60 // in seconds; browsers keep no cookie longer
 )
 
-// HandleSiteLogin answers at gate.SiteLoginPath, also for people who are not logged in. It asks once, and makers not at all.
+// HandleSiteLogin handles requests for [access.SiteLoginPath], including those of visitors who are
+// not logged in. It asks a user for consent once per site and then sends the browser back to the
+// site. The editors of a site are not asked.
 func HandleSiteLogin(g *access.Gate, q *page.Request) error {
 	loginReq, err := g.ParseLoginRequest(q.R)
 	if err != nil {
@@ -74,6 +78,8 @@ func renderRefusal(q *page.Request, status int, m page.Message) error {
 	return q.Render("message", page.Page{Title: m.Title, Body: m})
 }
 
+// consentToken returns the short hash that stands for the requesting user and the site in the
+// consent cookie.
 func consentToken(q *page.Request, loginReq access.LoginRequest) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d", q.User.Account, uint64(loginReq.Site.ID)))
 	return base64.RawURLEncoding.EncodeToString(sum[:6])
@@ -87,6 +93,7 @@ func readConsentTokens(q *page.Request) []string {
 	return strings.Split(c.Value, ".")
 }
 
+// saveConsentToken moves token to the front of the consent cookie, adding it if necessary.
 func saveConsentToken(q *page.Request, token string) {
 	tokens := append([]string{token}, slices.DeleteFunc(readConsentTokens(q), func(m string) bool { return m == token })...)
 	http.SetCookie(q.W, &http.Cookie{

@@ -13,10 +13,12 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// audienceInfo is one as forms call it, and the keys of its words: as a choice, what that means, and as a fact.
+// audienceInfo describes one possible audience of a site. It holds the form value and the message
+// keys for the option's label, for its explanation, and for the sentence that states the current
+// audience.
 type audienceInfo struct{ formValue, labelKey, descriptionKey, statusKey string }
 
-// audienceInfos are by their numbers.
+// audienceInfos returns the description of every audience, indexed by [circlestate.Audience].
 func audienceInfos() []audienceInfo {
 	return []audienceInfo{
 		circlestate.AudienceMembers:     {"makers", "sites.for.makers", "sites.for.makers.text", "sites.for.makers.now"},
@@ -26,7 +28,8 @@ func audienceInfos() []audienceInfo {
 	}
 }
 
-// noDomainNotice is there while nobody outside the houses can reach the circle.
+// noDomainNotice is the template data for the notice that the circle cannot be reached from outside
+// its houses. A nil pointer means that no notice is shown.
 type noDomainNotice struct{ IsKeeper bool }
 
 func (q *siteRequest) missingDomainNotice() *noDomainNotice {
@@ -36,13 +39,14 @@ func (q *siteRequest) missingDomainNotice() *noDomainNotice {
 	return &noDomainNotice{q.IsKeeper()}
 }
 
-// siteAddress is one of a site, and where it opens.
+// siteAddress is one URL of a site, with a label that says where it works.
 type siteAddress struct {
 	Label, URL string
-	reachHint  string // where it opens, unless that is everywhere
+	reachHint  string // says where the URL works; empty if it works everywhere
 }
 
-// shareableAddresses returns those that a maker hands on, the best first: with the link's key while the site is for who has that.
+// shareableAddresses returns the URLs that an editor can share, best first. They include the link
+// key if the site is restricted to people who have the link.
 func (q *siteRequest) shareableAddresses() (list []siteAddress) {
 	baseURLs, house, key := q.BaseURLs(q.Request), q.LocalBoxNames().House, q.linkKey()
 	for _, a := range q.Gate.SiteURLs(q.R, q.site, baseURLs.Public, baseURLs.AnyHouse, baseURLs.ThisHouse) {
@@ -58,16 +62,17 @@ func (q *siteRequest) shareableAddresses() (list []siteAddress) {
 	return list
 }
 
-// linkKey is that of the site's link; empty when it has none, or is not for whoever has that.
+// linkKey returns the key of the site's secret link. It returns "" if there is no key or if the
+// site is not restricted to people who have the link.
 func (q *siteRequest) linkKey() string {
 	if q.site.Audience != circlestate.AudienceLinkHolders {
 		return ""
 	}
-	key, _ := q.Gate.LinkKey(q.User.Account, q.site) // then the page offers another
+	key, _ := q.Gate.LinkKey(q.User.Account, q.site) // on error, the page offers to create a new link
 	return key
 }
 
-// qrCodeSVG draws an address. One that is too long for that gets no picture.
+// qrCodeSVG returns url as a QR code in SVG. It returns "" if url is too long for a QR code.
 func qrCodeSVG(url string) template.HTML {
 	code, err := qr.Encode(url)
 	if err != nil {
@@ -76,7 +81,7 @@ func qrCodeSVG(url string) template.HTML {
 	return template.HTML(code.SVG())
 }
 
-// audiencePageData asks who sees a site.
+// audiencePageData is the template data for the page that sets who may view a site.
 type audiencePageData struct {
 	siteHeader
 	Audiences                []audienceOption
@@ -104,10 +109,10 @@ func (q *siteRequest) handleAudiencePage() error {
 	return q.renderSitePage("site-who", q.Translate("show.who"), nil, b)
 }
 
-// fingerprint stands for a text in a form, and does not tell it.
+// fingerprint returns a short hash that identifies text in a form without revealing it.
 func fingerprint(text string) string { return fmt.Sprintf("%.12x", sha256.Sum256([]byte(text))) }
 
-// handleSetAudience says who sees the site.
+// handleSetAudience sets who may view the site.
 func (q *siteRequest) handleSetAudience() error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -132,7 +137,7 @@ func (q *siteRequest) handleSetAudience() error {
 	return q.redirectWithResult(err, pageURL, next, n)
 }
 
-// handleRotateLink ends the link that the page has shown, and makes a new one.
+// handleRotateLink revokes the secret link that the page showed and creates a new one.
 func (q *siteRequest) handleRotateLink() error {
 	f, err := q.ParseForm()
 	if err != nil {

@@ -18,18 +18,19 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// createPageData asks what a site begins with.
+// createPageData is the template data for the page on which the user chooses the initial content of
+// a site.
 type createPageData struct {
 	ActionURL         string
-	Site              *siteHeader // that is there, and has nothing in it; else nil
+	Site              *siteHeader // the site, if it already exists but is empty; otherwise nil
 	UnavailableReason string
-	NeedsBoxUpdate    bool // none can be made before a box is updated
+	NeedsBoxUpdate    bool // no site can be created until a box is updated
 	Starters          []templates.Starter
 	UploadForm        uploadFormData
 
-	FolderPath, FolderName string             // of the person's own, which the site is to be a copy of
-	ExistingCopies         []filesui.SiteLink // of that folder already
-	FolderHasNoPages       bool               // it has no page
+	FolderPath, FolderName string             // the user's folder that the site will be a copy of
+	ExistingCopies         []filesui.SiteLink // the sites that were already created from that folder
+	FolderHasNoPages       bool               // the folder contains no page
 }
 
 func (q *request) handleCreatePage() error {
@@ -56,7 +57,7 @@ func (q *request) renderCreateForm(f *page.Form) error {
 	return q.Render("site-new", page.Page{Title: title, ActiveTab: "files", Form: f, Body: b, ExtraStylesheet: stylesheet})
 }
 
-// hasNoPages reports whether a folder is known to have no page.
+// hasNoPages reports whether dir is known to contain no Markdown or HTML page.
 func hasNoPages(ctx context.Context, userFS *space.FS, dir space.Info) bool {
 	for range userFS.Find(ctx, dir.Path, catalog.Query{Extensions: []string{".md", ".markdown", ".html", ".htm"}}) {
 		return false
@@ -64,7 +65,7 @@ func hasNoPages(ctx context.Context, userFS *space.FS, dir space.Info) bool {
 	return true
 }
 
-// handleStarterImage sends the picture that a starter has on its first page.
+// handleStarterImage serves the image from the front page of a starter template.
 func (q *request) handleStarterImage() error {
 	all, err := templates.RenderFiles(q.R.PathValue("starter"), "", q.Translator)
 	var svg []byte
@@ -76,7 +77,7 @@ func (q *request) handleStarterImage() error {
 	}
 	q.W.Header().Set("Content-Type", "image/svg+xml")
 	q.W.Header().Set("Cache-Control", "private, max-age=86400")
-	q.W.Write(svg) // else the browser left
+	q.W.Write(svg) // the browser may have disconnected
 	return nil
 }
 
@@ -84,7 +85,7 @@ func (q *request) openUserSpace() (*space.FS, error) {
 	return q.Spaces.Space(q.R.Context(), q.User.Account, q.User.LoginName)
 }
 
-// findUserFolder finds one among the person's own files. All of them together are none.
+// findUserFolder looks up a folder in the user's own space. It rejects the root folder.
 func (q *request) findUserFolder(path string) (userFS *space.FS, dir space.Info, err error) {
 	if userFS, err = q.openUserSpace(); err == nil {
 		dir, err = userFS.Stat(q.R.Context(), path)
@@ -95,17 +96,18 @@ func (q *request) findUserFolder(path string) (userFS *space.FS, dir space.Info,
 	return userFS, dir, err
 }
 
-// sitesCopiedFrom returns the person's sites that are copies of a folder, as far as that is known soon.
+// sitesCopiedFrom returns the user's sites that were copied from dir, as far as they can be
+// determined within siteReadTimeout.
 func (q *request) sitesCopiedFrom(userFS *space.FS, dir space.Info) (list []filesui.SiteLink) {
 	ctx, cancel := context.WithTimeout(q.R.Context(), siteReadTimeout)
 	defer cancel()
-	all, _ := q.Sites.List() // then making one says what is wrong
+	all, _ := q.Sites.List() // creating a site reports the error
 	for _, s := range all {
 		siteReq, err := q.openSiteAsEditor(s.Name)
 		if err != nil {
 			continue
 		}
-		state, _ := siteReq.draft.State(ctx) // its own page says what is wrong
+		state, _ := siteReq.draft.State(ctx) // the site's own page reports the error
 		if o := state.Origin; o != nil && o.Space == userFS.Identity().Shard && o.Node == dir.NodeID.String() {
 			list = append(list, filesui.NewSiteLink(s))
 		}
@@ -113,7 +115,7 @@ func (q *request) sitesCopiedFrom(userFS *space.FS, dir space.Info) (list []file
 	return list
 }
 
-// handleCreate makes a site of a starter or a folder, and publishes it.
+// handleCreate creates a site from a starter template or a folder, and publishes it.
 func (q *request) handleCreate() error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -138,7 +140,8 @@ func (q *request) handleCreate() error {
 	return siteReq.publishInitialContent(src)
 }
 
-// createEmptySite makes an empty site. The key is that of the form, which makes another site when it is sent with another wish.
+// createEmptySite creates an empty site. key is the form's idempotency key. It is combined with
+// title and sourceName, so that submitting the same form with other values creates another site.
 func (q *request) createEmptySite(title, key, sourceName string) (*siteRequest, error) {
 	if key != "" {
 		key += "\n" + title + "\n" + sourceName
@@ -150,7 +153,8 @@ func (q *request) createEmptySite(title, key, sourceName string) (*siteRequest, 
 	return q.openSiteAsEditor(s.Name)
 }
 
-// initialContent returns what a form wants a site to begin with.
+// initialContent returns the initial content that f selects: one of the user's folders, or a
+// starter template.
 func (q *request) initialContent(f *page.Form, title string) (draft.Source, error) {
 	if f.Get("folder") != "" {
 		userFS, dir, err := q.findUserFolder(f.Values["folder"])
@@ -163,7 +167,8 @@ func (q *request) initialContent(f *page.Form, title string) (draft.Source, erro
 	return draft.FromFS(all), err
 }
 
-// publishInitialContent publishes the first files of a site. One that has some stays as it is: the form has come twice.
+// publishInitialContent publishes the first files of a site. If the site already has files, the
+// form was submitted twice and the site is left unchanged.
 func (q *siteRequest) publishInitialContent(src draft.Source) error {
 	state, err := q.draft.State(q.R.Context())
 	r := draft.Result{HasIndexPage: true}
@@ -173,13 +178,14 @@ func (q *siteRequest) publishInitialContent(src draft.Source) error {
 	return q.redirectWithResult(err, q.overviewURL(), q.overviewURL(), q.publishResultFlash("sites.made", r))
 }
 
-// renderEmptySite is the first page of a site whose files have not come.
+// renderEmptySite renders the overview page of a site that has no files yet.
 func (q *siteRequest) renderEmptySite() error {
 	a := q.newSiteHeader()
 	return q.Render("site-new", page.Page{Title: a.Title, ActiveTab: "files", Form: q.NewForm(), ExtraStylesheet: stylesheet, Body: createPageData{
 		ActionURL: a.URL + "/begin", Site: &a, UnavailableReason: a.UnavailableReason, Starters: templates.Starters(), UploadForm: uploadFormData{ActionURL: a.URL + "/drop"}}})
 }
 
+// handleInitializeSite fills an existing empty site with the content that the form selects.
 func (q *siteRequest) handleInitializeSite() error {
 	f, err := q.ParseForm()
 	if err != nil {

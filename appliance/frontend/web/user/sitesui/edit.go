@@ -18,24 +18,28 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// maxSlugBytes bounds the part of a page's address that follows from its heading, in bytes.
+// maxSlugBytes is the maximum length, in bytes, of the part of a page's URL that is derived from
+// its heading.
 const maxSlugBytes = 48
 
-// editFormData is one file as text.
+// editFormData is the template data for the form that edits one file as text.
 type editFormData struct {
 	siteHeader
 	PageName, ActionURL, Text string
-	// BaseFingerprint stands for the text that the maker began with; it is empty for a page that was not there.
+	// BaseFingerprint identifies the text from which the user started, so that conflicting edits
+	// can be detected. It is empty for a new page.
 	BaseFingerprint string
-	// StorageKey is that under which a browser keeps what is typed, and Saved one that it may forget.
+	// StorageKey is the key under which the browser stores unsaved text. SavedStorageKey is the key
+	// of a text that has been saved, which the browser may discard.
 	StorageKey, SavedStorageKey string
 	IsMarkdown, AllowsImages    bool
-	LoggedOut                   bool // nobody is logged in
-	HasConflict                 bool // somebody else was faster, and wrote Theirs
+	LoggedOut                   bool // no user is logged in
+	HasConflict                 bool // another editor saved ConflictingText first
 	ConflictingText             string
 }
 
-// newEditFormData describes the form for a file. It reads nothing: who is not logged in gets it, too.
+// newEditFormData returns the data for the edit form of file. It reads nothing from the site,
+// because users who are not logged in also get this form.
 func (q *request) newEditFormData(file, text, base string) editFormData {
 	name := q.R.PathValue("site")
 	b := editFormData{
@@ -53,7 +57,8 @@ func (q *request) browserStorageKey(file string) string {
 	return string(q.User.Account) + " " + q.R.PathValue("site") + "/" + file
 }
 
-// savedStorageKey is the key of the text that was saved on the way to this page.
+// savedStorageKey returns the browser storage key of the text that was saved just before the
+// redirect to this page, or "" if there is none.
 func (q *request) savedStorageKey() string {
 	if file := q.R.URL.Query().Get("saved"); file != "" {
 		return q.browserStorageKey(file)
@@ -61,7 +66,8 @@ func (q *request) savedStorageKey() string {
 	return ""
 }
 
-// handleEditPage shows a file, or the beginning of a new page. Nothing is written before it is saved.
+// handleEditPage shows the edit form for an existing file or for a new page. Nothing is written
+// until the user saves.
 func (q *siteRequest) handleEditPage() error {
 	query := q.R.URL.Query()
 	if heading := sharedspace.TruncateTitle(query.Get("heading")); heading != "" {
@@ -87,7 +93,8 @@ func (q *siteRequest) renderEditForm(f *page.Form, b editFormData) error {
 	return q.renderSitePage("site-edit", b.PageName, f, b)
 }
 
-// renderNewPageForm shows a page with nothing but its heading, under a name that is free.
+// renderNewPageForm shows the edit form for a new page that contains only its heading. It chooses a
+// file name that is not in use.
 func (q *siteRequest) renderNewPageForm(heading string, news bool) error {
 	slug := strings.Join(translit.ASCIIWords(heading), "-")
 	baseName := cmp.Or(strings.TrimRight(slug[:min(len(slug), maxSlugBytes)], "-"), "page")
@@ -107,9 +114,10 @@ func (q *siteRequest) renderNewPageForm(heading string, news bool) error {
 	}
 }
 
-// newsFolderPrefix is what stands before the names of dated pages: their folder in the site, or else a new one.
+// newsFolderPrefix returns the path prefix for dated news pages. That is the folder that already
+// contains such pages, or else a new folder.
 func (q *siteRequest) newsFolderPrefix() string {
-	root, _ := q.workingRoot(q.R.Context()) // whoever goes on hears what is wrong
+	root, _ := q.workingRoot(q.R.Context()) // the caller's next lookup reports the error
 	for info, err := range q.fs.Find(q.R.Context(), root, catalog.Query{Extensions: []string{".md"}}) {
 		if _, parseErr := time.Parse(time.DateOnly, info.Name[:min(len(info.Name), len(time.DateOnly))]); err == nil && parseErr == nil {
 			return strings.TrimSuffix(strings.TrimPrefix(info.Path, root+"/"), info.Name)
@@ -118,7 +126,7 @@ func (q *siteRequest) newsFolderPrefix() string {
 	return q.Translate("sites.page.news.folder") + "/"
 }
 
-// isPageNameTaken reports whether an address of the site leads somewhere already.
+// isPageNameTaken reports whether the site already has a page or file at the URL path name.
 func (q *siteRequest) isPageNameTaken(name string) (bool, error) {
 	root, err := q.workingRoot(q.R.Context())
 	if err != nil {
@@ -132,14 +140,15 @@ func (q *siteRequest) isPageNameTaken(name string) (bool, error) {
 	return false, nil
 }
 
-// handleSave takes what was typed. Whatever stands in its way, the answer has the text again.
+// handleSave saves the submitted text. If the text cannot be saved, the response shows the form
+// again with the text in it.
 func (q *request) handleSave() error {
 	file, err := cleanSitePath(q.R.URL.Query().Get("file"))
 	if err != nil {
 		return err
 	}
 	limit := maxSubmittedTextBytes
-	if q.User.Account == "" { // anybody may send this
+	if q.User.Account == "" { // the request is unauthenticated, so allow less
 		limit = maxTextBytes
 	}
 	p, err := q.readFormFields(int64(limit))
@@ -165,7 +174,8 @@ func (q *request) handleSave() error {
 	return q.Render("site-edit", page.Page{Title: b.PageName, ActiveTab: "files", Form: f, Body: b, ExtraStylesheet: stylesheet})
 }
 
-// saveToDraft puts a maker's text into the draft, with the picture that came along.
+// saveToDraft writes an editor's text to the draft, together with the image that was submitted with
+// it, if any.
 func (q *siteRequest) saveToDraft(file string, f *page.Form, b editFormData, p *streamingForm) error {
 	if len(b.Text) > maxTextBytes {
 		f.Error = q.Translate("sites.long", "most", q.Translator.FormatBytes(maxTextBytes))
@@ -201,7 +211,8 @@ func (q *siteRequest) saveToDraft(file string, f *page.Form, b editFormData, p *
 	return nil
 }
 
-// addImage puts the picture of a form into the draft. It returns the text that shows it, and what is to be said once that is saved.
+// addImage stores the form's image in the draft. It returns text with the image inserted, and the
+// message to show after that text has been saved.
 func (q *siteRequest) addImage(p *streamingForm, file, text string) (string, page.Flash) {
 	img, err := q.prepareImage(p.firstFile)
 	if err == nil {
@@ -210,14 +221,15 @@ func (q *siteRequest) addImage(p *streamingForm, file, text string) (string, pag
 	switch {
 	case errors.Is(err, thumbnail.ErrNoThumbnail):
 		return text, page.Flash{IsError: true, Text: q.Translate("sites.picture.none", "most", q.Translator.FormatBytes(maxImageBytes))}
-	case err != nil && !errors.Is(err, space.ErrPrecondition): // with that, it is there already
+	case err != nil && !errors.Is(err, space.ErrPrecondition): // ErrPrecondition means that the image is already stored
 		return text, page.Flash{IsError: true, Text: q.Translate("sites.picture.not"), Details: []string{q.errorText(err)}}
 	}
-	line, _ := strconv.Atoi(p.fields["at"]) // else at the end
+	line, _ := strconv.Atoi(p.fields["at"]) // without a valid line number, the image goes at the end
 	return img.insertInto(text, file, line, q.Translate("sites.picture.word")), page.Flash{Text: q.Translate("sites.picture.done")}
 }
 
-// redirectToPreview leads to a page as it is in the draft; for another file, to the first page.
+// redirectToPreview redirects to the preview of a page in the draft. If file is not a page, it
+// redirects to the front page.
 func (q *siteRequest) redirectToPreview(file string) error {
 	root, err := q.workingRoot(q.R.Context())
 	if err != nil {

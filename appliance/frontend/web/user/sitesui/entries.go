@@ -10,10 +10,12 @@ import (
 	"redhen/appliance/frontend/sitehost/webxdc"
 )
 
-// maxListedAuthors is how many are listed. A flood of guests goes in one step.
+// maxListedAuthors is the maximum number of authors that the page lists. If guests flood an app,
+// all their entries can be removed in one step.
 const maxListedAuthors = 100
 
-// appEntriesData is who has entered something at a site that is an app.
+// appEntriesData is the template data for the list of people who have made entries in a site that
+// is a webxdc app.
 type appEntriesData struct {
 	siteHeader
 	Authors                    []entryAuthor
@@ -25,9 +27,9 @@ type entryAuthor struct {
 	Name, ActivitySummary string
 }
 
-// isApp reports whether visitors enter something at the site.
+// isApp reports whether the published site is a webxdc app, in which visitors can make entries.
 func (q *siteRequest) isApp(ctx context.Context) bool {
-	is, _ := webxdc.IsApp(ctx, q.fs, site.PublicDir) // its page says why files cannot be read
+	is, _ := webxdc.IsApp(ctx, q.fs, site.PublicDir) // the site's page reports why files cannot be read
 	return is
 }
 
@@ -48,7 +50,7 @@ func (q *siteRequest) handleEntriesPage() error {
 	return q.renderSitePage("site-entries", q.Translate("entries"), nil, b)
 }
 
-// handleRemoveEntries takes away those of one guest, of all guests, or of everybody.
+// handleRemoveEntries removes the entries of one guest, of all guests, or of everyone.
 func (q *siteRequest) handleRemoveEntries() error {
 	f, err := q.ParseForm()
 	if err != nil {

@@ -19,10 +19,12 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// maxListedFiles bounds the pages of a list, and its other files.
+// maxListedFiles is the maximum number of pages in a listing. The same limit applies separately to
+// the other files.
 const maxListedFiles = 200
 
-// fileListData is what is in a site: in the draft, if there is one.
+// fileListData is the template data for the list of a site's pages and files. It lists the draft if
+// there is one.
 type fileListData struct {
 	siteHeader
 	Pages, Files          []fileEntry
@@ -31,10 +33,12 @@ type fileListData struct {
 	PreviewURL            string
 }
 
-// fileEntry is a file. File is its path in the site, without a slash in front.
+// fileEntry is one file in the listing. Path is relative to the site's root and has no leading
+// slash. Small is the URL of the file's thumbnail, if it has one.
 type fileEntry struct{ Path, Name, Detail, URL, Kind, Small, RemoveURL string }
 
-// workingRoot is the folder that makers work on: the draft, or what is published while there is none.
+// workingRoot returns the folder that editors work on: the draft, or the published folder if there
+// is no draft.
 func (q *siteRequest) workingRoot(ctx context.Context) (string, error) {
 	_, err := q.fs.Stat(ctx, site.DraftDir)
 	if errors.Is(err, space.ErrNotFound) {
@@ -98,7 +102,7 @@ func (q *siteRequest) newFileEntry(root string, info space.Info) fileEntry {
 	return e
 }
 
-// displayName is what a file is called on these pages.
+// displayName returns the name under which file is displayed.
 func (q *request) displayName(file string) string {
 	switch {
 	case isFrontPage(file):
@@ -109,10 +113,11 @@ func (q *request) displayName(file string) string {
 	return collation.DisplayName(file)
 }
 
-// frontPageEditURL is where "Edit" leads: to the first page. Of an app that is nothing to begin with.
+// frontPageEditURL returns the target of the "Edit" button. That is the edit form for the front
+// page if the front page is Markdown. For any other site, such as an app, it is the list of pages.
 func (q *siteRequest) frontPageEditURL(ctx context.Context) string {
 	root, _ := q.workingRoot(ctx)
-	list, _ := q.fs.List(ctx, root) // the list of pages says what is wrong
+	list, _ := q.fs.List(ctx, root) // the list of pages reports the error
 	frontPages := slices.DeleteFunc(list, func(info space.Info) bool { return !isFrontPage(info.Name) })
 	if len(frontPages) == 1 && isMarkdown(frontPages[0].Name) {
 		return q.editURL(frontPages[0].Name)
@@ -124,7 +129,8 @@ func (q *siteRequest) editURL(file string) string {
 	return q.overviewURL() + "/edit?file=" + url.QueryEscape(file)
 }
 
-// handleRemoveFile takes a file out of the draft. Its note has a button that brings it back.
+// handleRemoveFile removes a file from the draft. The confirmation message has a button that
+// restores the file.
 func (q *siteRequest) handleRemoveFile() error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -142,16 +148,17 @@ func (q *siteRequest) handleRemoveFile() error {
 	}
 	switch {
 	case errors.Is(err, space.ErrNotFound):
-		err = nil // the form has come twice
+		err = nil // the form was submitted twice
 	case err == nil:
 		_, err = q.fs.Remove(ctx, info.Path, space.WriteOptions{})
-		root, _ := q.fs.Stat(ctx, site.DraftDir) // else the button says that it is too late
+		root, _ := q.fs.Stat(ctx, site.DraftDir) // on error, the undo button reports that it is too late
 		n.SetUndo(q.overviewURL()+"/back", q.Translate("undo"), "node", info.NodeID.String(), "draft", root.NodeID.String())
 	}
 	return q.redirectWithResult(err, pageURL, pageURL, n)
 }
 
-// handleRestoreFile brings a file back into the draft that it was removed from, unless that is published or discarded by now.
+// handleRestoreFile restores a file to the draft from which it was removed, unless that draft has
+// since been published or discarded.
 func (q *siteRequest) handleRestoreFile() error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -172,7 +179,7 @@ func (q *siteRequest) handleRestoreFile() error {
 	return q.redirectWithResult(err, pageURL, pageURL, page.Flash{Text: q.Translate("sites.page.back")})
 }
 
-// cleanSitePath returns the path of a file in a site, without a slash in front.
+// cleanSitePath returns the cleaned path of a file within a site, without a leading slash.
 func cleanSitePath(file string) (string, error) {
 	cleaned, err := space.Clean("/" + file)
 	if err == nil && cleaned == "/" {
@@ -187,7 +194,7 @@ func isFrontPage(file string) bool {
 	return isPage(file) && strings.EqualFold(trimExtension(file), "index")
 }
 
-// isEditableText reports whether a file may be edited, as far as its name tells.
+// isEditableText reports whether the name of file suggests that it can be edited as text.
 func isEditableText(file string) bool {
 	k, _ := filetype.FromName(path.Base(file))
 	return isPage(file) || k.Category == filetype.Text || slices.Contains([]string{".css", ".js", ".mjs", ".json", ".toml", ".svg"}, strings.ToLower(path.Ext(file)))

@@ -17,24 +17,28 @@ import (
 )
 
 const (
-	// maxImageBytes bounds a photo as it comes, in bytes. It is held in memory: with its place it is stored nowhere.
+	// maxImageBytes is the maximum size of an uploaded photo, in bytes. The photo is held in memory
+	// so that it is never stored with its location data.
 	maxImageBytes = 40_000_000
-	// maxConcurrentImages bounds how many are.
+	// maxConcurrentImages is the maximum number of photos that are held in memory at once.
 	maxConcurrentImages = 2
-	// maxImageDimension is the longest side of a picture on a page, in pixels.
+	// maxImageDimension is the maximum width and height of an image on a page, in pixels.
 	maxImageDimension = 1600
-	// imageFolder is their folder.
+	// imageFolder is the folder of a site in which these images are stored.
 	imageFolder = "pictures"
 )
 
-// pageImage is a photo as a page gets it: small, upright, and without what the camera noted.
+// pageImage is a photo prepared for a page: downscaled, rotated upright, and stripped of camera
+// metadata.
 type pageImage struct {
-	// sitePath is its path in the site. It follows from the bytes, so that one which is sent twice is there once.
+	// sitePath is the path of the image in the site. The path is derived from the content, so an
+	// image that is uploaded twice is stored once.
 	sitePath string
 	jpeg     *bytes.Reader
 }
 
-// prepareImage makes that of a file of a form; preview.ErrNone when it is no picture, or too large.
+// prepareImage converts an uploaded file into a pageImage. It returns [thumbnail.ErrNoThumbnail] if
+// the file is not an image or is too large.
 func (q *request) prepareImage(part *multipart.Part) (pageImage, error) {
 	select {
 	case q.imageSem <- struct{}{}:
@@ -54,11 +58,15 @@ func (q *request) prepareImage(part *multipart.Part) (pageImage, error) {
 	return pageImage{fmt.Sprintf("%s/%x.jpg", imageFolder, sum[:6]), bytes.NewReader(jpeg)}, err
 }
 
-// placeholderImagePattern is a line of a starter that stands in for a picture.
+// placeholderImagePattern matches a Markdown line that shows the placeholder image of a starter
+// template.
 var placeholderImagePattern = regexp.MustCompile(`^!\[[^]]*]\(picture(-\d)?\.svg\)\s*$`)
 
-// insertInto returns the text of a page with the picture in it, below a line that counts from 1. For any other number, and
-// for the last, it takes the place of a starter's picture, or comes at the end, which in HTML is that of the body.
+// insertInto returns text, the content of the page file, with the image inserted below the given
+// line. Lines are numbered from 1.
+//
+// If line is out of range or is the last line, the image replaces a starter template's placeholder
+// image, or else goes at the end. In HTML, the end is the closing main or body tag.
 func (p pageImage) insertInto(text, file string, line int, alt string) string {
 	relativePath := strings.Repeat("../", strings.Count(file, "/")) + p.sitePath
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
@@ -89,7 +97,8 @@ func (p pageImage) insertInto(text, file string, line int, alt string) string {
 	return strings.Join(slices.Insert(lines, line, added...), "\n") + "\n"
 }
 
-// contentEndOffset is where in a line of HTML what people read ends, or -1.
+// contentEndOffset returns the offset of the first closing main or body tag in a line of HTML, or
+// -1 if there is none.
 func contentEndOffset(line string) int {
 	for at := range line {
 		if rest := line[at:]; len(rest) >= 7 && (strings.EqualFold(rest[:7], "</main>") || strings.EqualFold(rest[:7], "</body>")) {
@@ -101,7 +110,7 @@ func contentEndOffset(line string) int {
 
 func isMarkdown(file string) bool { return strings.EqualFold(path.Ext(file), ".md") }
 
-// isPage reports whether visitors read a file as a page.
+// isPage reports whether visitors see file as a page.
 func isPage(file string) bool {
 	return slices.Contains([]string{".md", ".html", ".htm"}, strings.ToLower(path.Ext(file)))
 }

@@ -11,13 +11,13 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// keeperSiteEntry is a site as a keeper is asked about it.
+// keeperSiteEntry is a site in one of the lists on which a keeper makes decisions.
 type keeperSiteEntry struct {
 	Name, Title, Description string
 	Disabled                 bool
 }
 
-// visibleTitle is the title of a site, for those who may see it.
+// visibleTitle returns the title of s if the user may view the site, and a placeholder otherwise.
 func (q *request) visibleTitle(s site.Site) string {
 	if s.IsVisibleTo(q.User.Account) {
 		return s.Title
@@ -43,7 +43,7 @@ func (q *request) handleBoxSitesPage() error {
 	return q.Render("sites-box", page.Page{Title: q.Translate("sites.box"), ActiveTab: "me", Body: list, ExtraStylesheet: stylesheet})
 }
 
-// handleToggleSite switches a site off at this box, or on.
+// handleToggleSite disables or enables serving a site from this box.
 func (q *request) handleToggleSite() error {
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()
@@ -75,7 +75,8 @@ func (q *request) handleToggleSite() error {
 	return q.redirectWithResult(err, "/box/sites", "/box/sites", page.Flash{Text: q.Translate(messageKey, "title", q.visibleTitle(s))})
 }
 
-// disabledNotice tells the makers at which boxes a site is off; empty: at none.
+// disabledNotice returns a message for the editors that names the boxes at which the site is
+// disabled. It returns "" if there are none.
 func (q *siteRequest) disabledNotice() string {
 	r := q.Circle.Roster()
 	var places []string
@@ -96,13 +97,15 @@ func (q *siteRequest) disabledNotice() string {
 	return q.Translate("sites.off", "places", q.Translator.JoinList(places))
 }
 
-// OrphanCount counts the sites that have no maker left. Keepers are asked about them at OrphansPath.
+// OrphanCount returns the number of sites that have no editor left. Keepers decide about these
+// sites at [OrphansPath].
 func (p *Pages) OrphanCount() int {
-	list, _ := p.Sites.OrphanedSpaces() // they stay, and are asked about at the next look
+	list, _ := p.Sites.OrphanedSpaces() // on error, the sites remain and are counted next time
 	return len(list)
 }
 
-// orphansPageData asks who takes over the sites that have no maker left.
+// orphansPageData is the template data for the page that asks who takes over the sites that have no
+// editor left.
 type orphansPageData struct {
 	Sites       []keeperSiteEntry
 	Users       []userEntry
@@ -131,7 +134,8 @@ func (q *request) handleOrphansPage() error {
 	return q.Render("sites-left", page.Page{Title: q.Translate("sites.left"), ActiveTab: "home", Body: b, ExtraStylesheet: stylesheet})
 }
 
-// handleResolveOrphan gives a site to somebody. One that is to end becomes the keeper's first, so that it can be brought back.
+// handleResolveOrphan transfers an orphaned site to a user, or deletes it. A site that is to be
+// deleted is first transferred to the keeper, so that it can be restored.
 func (q *request) handleResolveOrphan() error {
 	if !q.IsKeeper() {
 		return q.RenderKeepersOnly()
@@ -162,10 +166,11 @@ func (q *request) handleResolveOrphan() error {
 	return q.redirectWithResult(err, OrphansPath, OrphansPath, page.Flash{Text: q.Translate("orphan.given", "title", sp.Title, "name", name)})
 }
 
-// AccountClosureNotice says what becomes of somebody's sites when their account ends; empty when they make none.
+// AccountClosureNotice describes what happens to the sites of user when that account is closed. It
+// returns "" if the user edits no sites.
 func (p *Pages) AccountClosureNotice(r *page.Request, user ident.AccountID) string {
 	q := &request{p, r}
-	all, _ := p.Sites.List() // nothing can be ended without the records either
+	all, _ := p.Sites.List() // without the circle state, no account can be closed either
 	var shared, soleEditor []string
 	for _, s := range all {
 		switch {

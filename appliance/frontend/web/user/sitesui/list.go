@@ -13,16 +13,16 @@ import (
 )
 
 const (
-	// maxSitesOnHomePage is how many sites Home shows.
+	// maxSitesOnHomePage is the maximum number of sites that the home page shows.
 	maxSitesOnHomePage = 3
-	// restorePeriod is how long an ended site can come back, at least.
+	// restorePeriod is the minimum time for which a deleted site can be restored.
 	restorePeriod = 30 * 24 * time.Hour
 )
 
-// siteListData is the sites that a person makes or sees.
+// siteListData is the template data for the list of sites that a user edits or may view.
 type siteListData struct {
 	Query, LiveUpdateURL string
-	ShowSearch           bool // enough for a search
+	ShowSearch           bool // the list is long enough to need a search box
 	OwnSites, OtherSites []filesui.SiteLink
 	DeletedSites         []deletedSite
 	UnavailableReason    string
@@ -52,7 +52,8 @@ func (q *request) loadSiteList() (b siteListData, err error) {
 	return b, err
 }
 
-// siteListEntry tells its makers who sees a site, and others who makes it.
+// siteListEntry returns the list entry for s. For an editor of the site the entry states the
+// audience. For other users it names the editors.
 func (q *request) siteListEntry(s site.Site, names map[ident.AccountID]string) filesui.SiteLink {
 	l := filesui.NewSiteLink(s)
 	if l.Description = q.editorsByline(s, names); s.HasEditor(q.User.Account) {
@@ -91,10 +92,11 @@ func (q *request) handleLiveList() error {
 	})
 }
 
-// HomePageSites returns the newest sites that whoever asks sees at this box, for Home.
+// HomePageSites returns the newest sites that the requesting user can view at this box, for the
+// home page.
 func (p *Pages) HomePageSites(r *page.Request) (entries []filesui.SiteLink) {
 	q := &request{p, r}
-	list, _ := p.Sites.List() // Home has its own word for records that cannot be read
+	list, _ := p.Sites.List() // the home page has its own message for unreadable circle state
 	list = slices.DeleteFunc(list, func(s site.Site) bool {
 		return !s.DeletedAt.IsZero() || s.DisabledHere || !s.IsVisibleTo(q.User.Account)
 	})

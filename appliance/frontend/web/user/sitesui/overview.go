@@ -12,14 +12,15 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// siteReadTimeout is how long a page waits for the files of a site, when it has more to show than those.
+// siteReadTimeout is how long a page waits for the files of a site if it also has other things to
+// show.
 const siteReadTimeout = 6 * time.Second
 
-// overviewData is the first page of a site.
+// overviewData is the template data for the overview page of a site.
 type overviewData struct {
 	siteHeader
-	AudienceText, DisabledNotice, ReadErrorText string // by whom; at which boxes it is off; why its files cannot be read
-	PrimaryURL, ReachHint                       string // the best one, and where it opens
+	AudienceText, DisabledNotice, ReadErrorText string // who may view it; where it is disabled; why its files cannot be read
+	PrimaryURL, ReachHint                       string // the best URL, and where it works
 	QRCode                                      template.HTML
 	AllAddresses                                []siteAddress
 	ReplicationText                             string
@@ -32,18 +33,20 @@ type overviewData struct {
 	HasUnpublishedChanges bool
 	PreviewURL            string
 	PublishedText         string
-	UndoToken             string // the mark of what can be undone; empty: nothing
+	UndoToken             string // identifies the version to undo; empty if there is none
 	LastActionWasUndo     bool
 	ConflictCopies        []conflictCopy
-	SourceFolder          string // of whoever looks, of which it is a copy
+	SourceFolder          string // the requesting user's folder that the site was copied from
 	UploadForm            uploadFormData
 	SavedStorageKey       string
 }
 
-// conflictCopy is a version that came in the same moment as another.
+// conflictCopy is a version of the site that was set aside because it was written concurrently with
+// another version.
 type conflictCopy struct{ Name, CreatedText string }
 
-// handleSite shows makers the page of their site, and leads others to the site itself.
+// handleSite shows the overview page to the site's editors, and redirects other users who may view
+// the site to the site itself.
 func (q *request) handleSite() error {
 	s, err := q.Sites.ByName(q.R.PathValue("site"))
 	if err == nil && !s.HasEditor(q.User.Account) && s.IsVisibleTo(q.User.Account) {
@@ -78,14 +81,14 @@ func (q *siteRequest) renderOverview() error {
 	return q.renderSitePage("site", "", nil, b)
 }
 
-// addDraftState adds what follows from the files.
+// addDraftState fills in the fields of b that depend on the site's files.
 func (q *siteRequest) addDraftState(ctx context.Context, state draft.State, b *overviewData) {
 	b.HasUnpublishedChanges, b.LastActionWasUndo, b.PreviewURL, b.EditURL = state.DraftDiffers, state.LastChangeWasUndo, access.DraftPath(q.site.Name), q.frontPageEditURL(ctx)
 	b.IsApp = q.isApp(ctx)
 	if b.IsApp {
-		b.OpenURL, b.EditURL = access.IdentifyPath(q.site.Name), "" // what it shows is entered in it
+		b.OpenURL, b.EditURL = access.IdentifyPath(q.site.Name), "" // an app's content is entered in the app itself
 	}
-	if state.CanUndo && !state.PreviousWasEmpty && !(state.LastChangeWasUndo && state.DraftDiffers) { // then it is "Publish" that goes forth again
+	if state.CanUndo && !state.PreviousWasEmpty && !(state.LastChangeWasUndo && state.DraftDiffers) { // after an undo that left a draft, "Publish" is the redo
 		b.UndoToken = state.VersionToken
 	}
 	if !state.PublishedAt.IsZero() {
@@ -103,7 +106,8 @@ func (q *siteRequest) addDraftState(ctx context.Context, state draft.State, b *o
 	}
 }
 
-// sourceFolder returns the folder that the site is a copy of, if that is among the files of whoever asks.
+// sourceFolder returns the folder that the site was copied from, if that folder is in the
+// requesting user's own space.
 func (q *siteRequest) sourceFolder(ctx context.Context, state draft.State) (userFS *space.FS, dir space.Info, err error) {
 	if userFS, err = q.openUserSpace(); err != nil {
 		return nil, dir, err
@@ -117,7 +121,7 @@ func (q *siteRequest) sourceFolder(ctx context.Context, state draft.State) (user
 	return userFS, dir, err
 }
 
-// handleOverviewAction does what a button on the first page asks for.
+// handleOverviewAction handles the buttons of the overview page.
 func (q *siteRequest) handleOverviewAction() error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -143,6 +147,8 @@ func (q *siteRequest) handleOverviewAction() error {
 	return space.ErrNotFound
 }
 
+// republishFromFolder replaces the site's content with the current content of the folder that it
+// was copied from.
 func (q *siteRequest) republishFromFolder() (draft.Result, error) {
 	ctx := q.R.Context()
 	state, err := q.draft.State(ctx)
@@ -156,7 +162,8 @@ func (q *siteRequest) republishFromFolder() (draft.Result, error) {
 	return q.draft.PublishSource(ctx, draft.FromFolder(userFS, dir.Path))
 }
 
-// redirectAfterPublish leads to the first page, which says how publishing went.
+// redirectAfterPublish redirects to the overview page with a message about the result of
+// publishing.
 func (q *siteRequest) redirectAfterPublish(r draft.Result, err error) error {
 	n := q.publishResultFlash("sites.published", r)
 	if err == nil && !r.Unchanged {
@@ -165,7 +172,7 @@ func (q *siteRequest) redirectAfterPublish(r draft.Result, err error) error {
 	return q.redirectWithResult(err, q.overviewURL(), q.overviewURL(), n)
 }
 
-// withUndoButton gives a note a button for the version before, if there is one.
+// withUndoButton adds to n a button that restores the previous version, if there is one.
 func (q *siteRequest) withUndoButton(n page.Flash, label string) page.Flash {
 	ctx, cancel := context.WithTimeout(q.R.Context(), siteReadTimeout)
 	defer cancel()
@@ -175,10 +182,11 @@ func (q *siteRequest) withUndoButton(n page.Flash, label string) page.Flash {
 	return n
 }
 
-// maxNamesInFlash is how many files a note names.
+// maxNamesInFlash is the maximum number of files that one line of a flash message lists by name.
 const maxNamesInFlash = 5
 
-// publishResultFlash says that something was published, and what else there is to know of it.
+// publishResultFlash returns a flash message with the text key, followed by any warnings about the
+// published files in r.
 func (q *siteRequest) publishResultFlash(key string, r draft.Result) page.Flash {
 	n := page.Flash{Text: q.Translate(key)}
 	for _, group := range []struct {

@@ -13,10 +13,11 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// settingsPageData is the makers of a site, and what can be done with it as a whole.
+// settingsPageData is the template data for the settings page, which lists a site's editors and
+// domains and offers actions on the whole site.
 type settingsPageData struct {
 	siteHeader
-	Editors, Candidates []userEntry // those who are, and those who could be
+	Editors, Candidates []userEntry // the current editors, and the users who could be added
 	Domains             []customDomain
 	NoDomainNotice      *noDomainNotice
 }
@@ -27,7 +28,8 @@ type userEntry struct {
 	ShowAsOwner, Removable bool
 }
 
-// customDomain is one of the site's own: how it stands, and what is to do.
+// customDomain is a custom domain of the site, with its status and what the user should do about
+// it.
 type customDomain struct{ Name, DisplayName, StatusText, Advice string }
 
 func (q *siteRequest) handleSettingsPage() error { return q.renderSettings(q.NewForm()) }
@@ -53,7 +55,7 @@ func (q *siteRequest) renderSettings(f *page.Form) error {
 	return q.renderSitePage("site-more", q.Translate("sites.more"), f, b)
 }
 
-// handleSettingsAction does what a form on that page asks for.
+// handleSettingsAction handles the forms of the settings page.
 func (q *siteRequest) handleSettingsAction() error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -96,14 +98,15 @@ func (q *request) siteDeletedFlash(name, title string) page.Flash {
 	return n
 }
 
-// setEditorAccess makes somebody else a maker, or takes them out.
+// setEditorAccess adds another user as an editor of the site or removes an editor, depending on
+// right.
 func (q *siteRequest) setEditorAccess(f *page.Form, right circlestate.Permission, messageKey string) error {
 	pageURL := q.overviewURL() + "/more"
 	id, name, err := q.lookupUser(f.Get("who"))
 	if err == nil && id != q.User.Account {
 		err = q.Sites.SetMemberRight(q.R.Context(), q.User.Account, q.site.Name, circlestate.Member{Account: id, Permission: right})
 	}
-	if errors.Is(err, sharedspace.ErrOwnerRightsFixed) || id == q.User.Account { // the page offers neither: it is an old one
+	if errors.Is(err, sharedspace.ErrOwnerRightsFixed) || id == q.User.Account { // the page offers neither action, so the form is stale
 		q.Redirect(pageURL)
 		return nil
 	}

@@ -1,7 +1,10 @@
-// Package sitesui is the circle's own pages about its websites: all of them, a new one, one of them with its
-// draft, its pages, its audience and its makers, and what keepers are asked. What visitors get is not here.
+// Package sitesui serves the pages on which users manage the circle's websites. They list the
+// sites, create a site, and edit a site's draft, pages, audience and editors. They also include the
+// pages on which keepers decide about sites. This package does not serve the sites themselves to
+// visitors.
 //
-// A form that is sent twice does once what it asks for, and says the same both times.
+// All forms are idempotent: a form that is submitted twice takes effect once and shows the same
+// result both times.
 package sitesui
 
 import (
@@ -25,51 +28,54 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Templates are the pages.
+// Templates holds the HTML templates of the site management pages.
 //
 //go:embed templates
 var Templates embed.FS
 
 const stylesheet = "sites.css"
 
-// OrphansPath is where keepers say who takes over a site.
+// OrphansPath is the URL path at which keepers decide who takes over a site that has no editor
+// left.
 const OrphansPath = "/sites/left"
 
-// Config is what the box gives the pages. All of it is needed.
+// Config holds the services that the box provides to these pages. All fields are required.
 type Config struct {
 	Sites       *site.Sites
 	Hosts       *hostnames.Manager
 	Thumbnailer *thumbnail.Generator
 }
 
-// FrontendDeps is what the other pages give them. All of it is needed.
+// FrontendDeps holds the dependencies that the rest of the web frontend provides. All fields are
+// required.
 type FrontendDeps struct {
 	Gate        *access.Gate
 	Files       *filesui.Pages
 	Spaces      filesui.SpaceOpener
 	BoxSettings BoxSettingsUpdater
-	// BaseURLs are the starts of addresses at which others reach the circle.
+	// BaseURLs returns the base URLs at which others can reach the circle.
 	BaseURLs func(*page.Request) linksui.BaseURLs
 }
 
-// BoxSettingsUpdater notes what the keeper of this box decides; *testEnv.Circle does.
+// BoxSettingsUpdater stores the settings that the keeper of this box chooses. [testEnv.Circle]
+// implements it.
 type BoxSettingsUpdater interface {
 	UpdateBoxSettings(ctx context.Context, by ident.AccountID, change func(*circlestate.BoxSettings)) error
 }
 
-// Pages are the pages. They are safe for concurrent use.
+// Pages serves the site management pages. It is safe for concurrent use.
 type Pages struct {
 	Config
 	FrontendDeps
-	imageSem chan struct{} // has one for each photo in memory
+	imageSem chan struct{} // a semaphore with one token for each photo in memory
 }
 
-// New returns the pages.
+// New returns the site management pages.
 func New(cfg Config, deps FrontendDeps) *Pages {
 	return &Pages{cfg, deps, make(chan struct{}, maxConcurrentImages)}
 }
 
-// Routes lists what people who are logged in may open, and send.
+// Routes returns the handlers that require a login, by URL pattern.
 func (p *Pages) Routes() map[string]page.Handler {
 	return map[string]page.Handler{
 		"GET /sites":               p.handler((*request).handleList),
@@ -103,12 +109,13 @@ func (p *Pages) Routes() map[string]page.Handler {
 	}
 }
 
-// PublicRoutes lists what anybody may send: whose session has ended while they typed gets their text back.
+// PublicRoutes returns the handlers that do not require a login. Saving a page is among them, so
+// that a user whose session expired while typing gets the text back.
 func (p *Pages) PublicRoutes() map[string]page.Handler {
 	return map[string]page.Handler{"POST /site/{site}/edit": p.handler((*request).handleSave)}
 }
 
-// request is one request to these pages.
+// request is one request to a site management page.
 type request struct {
 	*Pages
 	*page.Request
@@ -118,7 +125,7 @@ func (p *Pages) handler(fn func(*request) error) page.Handler {
 	return func(q *page.Request) error { return fn(&request{p, q}) }
 }
 
-// siteRequest is a request of a maker about their site.
+// siteRequest is a request by an editor that concerns one of that editor's sites.
 type siteRequest struct {
 	*request
 	site  site.Site
@@ -126,7 +133,8 @@ type siteRequest struct {
 	draft draft.Publisher
 }
 
-// openSiteAsEditor returns space.ErrNotFound for all but its makers.
+// openSiteAsEditor opens the named site for the requesting user. It returns [space.ErrNotFound]
+// unless the user is an editor of the site.
 func (q *request) openSiteAsEditor(name string) (*siteRequest, error) {
 	s, err := q.Sites.ByName(name)
 	if err != nil {
@@ -152,7 +160,8 @@ func (p *Pages) siteHandler(fn func(*siteRequest) error) page.Handler {
 	})
 }
 
-// renderSiteNotFound says the same for a site that never was and for one that is not the person's. Makers of one that has ended may bring it back.
+// renderSiteNotFound gives the same response for a site that never existed and for a site that the
+// user does not edit. The editors of a deleted site are offered a button that restores it instead.
 func (q *request) renderSiteNotFound() error {
 	if sp, err := q.Sites.LookupSpace(q.User.Account, q.R.PathValue("site"), circlestate.PermissionManage); err == nil && sp.DeletedAt != 0 {
 		q.RedirectFlash("/sites", q.siteDeletedFlash(sp.Name, sp.Title))
@@ -163,7 +172,7 @@ func (q *request) renderSiteNotFound() error {
 		Title: q.Translate("sites.gone"), Text: q.Translate("sites.gone.text"), Link: "/sites", LinkText: q.Translate("sites.all")}})
 }
 
-// siteHeader is what all pages of one site have.
+// siteHeader is the template data that all pages of one site share.
 type siteHeader struct{ Name, Title, URL, UnavailableReason string }
 
 func (q *siteRequest) newSiteHeader() siteHeader {
@@ -172,7 +181,7 @@ func (q *siteRequest) newSiteHeader() siteHeader {
 
 func (q *siteRequest) overviewURL() string { return filesui.NewSiteLink(q.site).URL }
 
-// renderSitePage answers with a page of the site; an empty heading is for its first one.
+// renderSitePage renders a page about the site. The heading is empty for the overview page.
 func (q *siteRequest) renderSitePage(name, heading string, f *page.Form, body any) error {
 	title := q.site.Title
 	if heading != "" {
@@ -181,13 +190,14 @@ func (q *siteRequest) renderSitePage(name, heading string, f *page.Form, body an
 	return q.Render(name, page.Page{Title: title, ActiveTab: "files", Form: f, Body: body, ExtraStylesheet: stylesheet})
 }
 
-// userNames are what friends call people.
+// userNames returns the display names of users by account ID.
 func (q *request) userNames() map[ident.AccountID]string {
-	users, _ := q.Sites.Users() // a list without names is still a list
+	users, _ := q.Sites.Users() // on error, lists are shown without names
 	return users.DisplayNames
 }
 
-// lookupUser returns the person of the circle whom a form names, and their name.
+// lookupUser returns the ID and display name of the user that a form value names. It returns
+// [space.ErrNotFound] if that user is not in the circle.
 func (q *request) lookupUser(value string) (ident.AccountID, string, error) {
 	users, err := q.Sites.Users()
 	id := ident.AccountID(value)
@@ -197,7 +207,8 @@ func (q *request) lookupUser(value string) (ident.AccountID, string, error) {
 	return id, users.DisplayNames[id], err
 }
 
-// unavailableReason says why the circle decides nothing about sites just now; it is empty for any other error.
+// unavailableReason explains why the circle cannot commit changes to sites at the moment, if err
+// reports a partition or an outdated box. It returns "" for any other error.
 func (q *request) unavailableReason(err error) string {
 	switch {
 	case errors.Is(err, sharedspace.ErrPartitioned):
@@ -211,7 +222,7 @@ func (q *request) unavailableReason(err error) string {
 	return ""
 }
 
-// errorText says what was in the way, whatever it was.
+// errorText returns a message for the user that explains any error.
 func (q *request) errorText(err error) string {
 	if reason := q.unavailableReason(err); reason != "" {
 		return reason
@@ -219,12 +230,13 @@ func (q *request) errorText(err error) string {
 	return q.ErrorMessage(err)
 }
 
-// redirectWithResult leads on with a note, or back with what was in the way.
+// redirectWithResult redirects to next with the message n if err is nil. Otherwise it redirects to
+// back with an error message.
 func (q *request) redirectWithResult(err error, back, next string, n page.Flash) error {
 	switch {
 	case err == nil:
 		q.RedirectFlash(next, n)
-	case q.unavailableReason(err) != "": // the page says why
+	case q.unavailableReason(err) != "": // the page itself shows the reason
 		q.RedirectFlash(back, page.Flash{IsError: true, Text: q.Translate("sites.waits")})
 	case errors.Is(q.R.Context().Err(), context.Canceled):
 		return err

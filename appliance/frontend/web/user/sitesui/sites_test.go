@@ -18,7 +18,8 @@ import (
 	"redhen/provision/ident"
 )
 
-// TestSites_FullLifecycle has many rules in one world, for whole boxes are dear. Each step begins where the last has ended.
+// TestSites_FullLifecycle checks many behaviours in one test environment, because starting complete
+// boxes is expensive. Each step continues from the state that the previous step left.
 func TestSites_FullLifecycle(t *testing.T) {
 	runInTestEnv(t, func(c testEnv) {
 		for _, step := range []func(testEnv){
@@ -89,7 +90,7 @@ func checkAudiencesAreEnforced(c testEnv) {
 	setAudience("circle")
 }
 
-// savePage saves a page as somebody who has just opened it.
+// savePage opens the edit form at editURL and saves text, as a user would.
 func (p testUser) savePage(editURL, text string, settingsPath ...string) testResponse {
 	p.t.Helper()
 	return p.postMultipart(editURL, append([]string{"base", p.get(editURL).hiddenFieldValue("base"), "text", text}, settingsPath...)...)
@@ -124,7 +125,7 @@ func checkPublishAndUndo(c testEnv) {
 	c.ada.get(eggsFrontEditPath).assertOmits("white")
 }
 
-// siteFS are those of a site of Ada's.
+// siteFS returns Ada's view of the files of one of her sites.
 func (c testEnv) siteFS(name string) *space.FS {
 	c.t.Helper()
 	fs, err := c.ada.TargetBox.Sites().EditorView(ident.AccountID(c.ada.accountID), name)
@@ -177,7 +178,7 @@ func checkImageMetadataIsStripped(c testEnv) {
 	if got := c.ada.savePage(eggsFrontEditPath, "![Painted](picture.svg)\n\nbelow", "picture=IMG_1.jpg", photo).textareaContent(); got != "![A picture]("+file+")\n\nbelow\n" {
 		c.t.Errorf("the starter's picture stays: %q", got)
 	}
-	if thumbnail.MayHaveThumbnail("a.heic", 1) { // a build may leave that out
+	if thumbnail.MayHaveThumbnail("a.heic", 1) { // a build may omit HEIC support
 		c.ada.savePage(eggsFrontEditPath, "", "picture=IMG_2.HEIC", string(heiftest.HEICImage{Width: 128, Height: 96}.Bytes())).assertContains("The picture is in")
 	}
 	if got := c.ada.savePage(eggsFrontEditPath, "still here", "picture=hen.jpg", "no picture").assertContains("That is no picture").textareaContent(); got != "still here" {

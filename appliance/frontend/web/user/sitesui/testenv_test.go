@@ -20,7 +20,8 @@ import (
 	"redhen/provision/p2p/p2ptest"
 )
 
-// testEnv is three whole boxes in simulated time, and the browsers of their keepers.
+// testEnv is a circle of three complete boxes that runs in simulated time, with a browser for each
+// keeper.
 type testEnv struct {
 	*appliancetest.Env
 	t               *testing.T
@@ -47,14 +48,15 @@ func runInTestEnv(t *testing.T, fn func(testEnv)) {
 	})
 }
 
-// testUser is a browser.
+// testUser is a user's browser.
 type testUser struct {
 	*appliancetest.Browser
 	t         *testing.T
 	accountID string
 }
 
-// browserAt logs somebody in at a house; nobody for an empty name.
+// browserAt returns a browser in which the given user is logged in at a house. An empty login
+// returns an anonymous browser.
 func (c testEnv) browserAt(house int, login string) testUser {
 	b := c.Boxes()[house]
 	if login == "" {
@@ -67,10 +69,10 @@ func (c testEnv) browserAt(house int, login string) testUser {
 	return testUser{b.LoggedInBrowser(login), c.t, string(acc.ID)}
 }
 
-// waitForReplication lets all houses hear what one has done.
+// waitForReplication gives the last change time to reach all houses.
 func (c testEnv) waitForReplication() { time.Sleep(time.Second) }
 
-// testResponse is a page.
+// testResponse is a fetched page with assertion methods.
 type testResponse struct {
 	appliancetest.Response
 	t *testing.T
@@ -83,7 +85,8 @@ func (p testUser) postForm(path string, fields ...string) testResponse {
 	return testResponse{p.Post(path, fields...), p.t}
 }
 
-// postMultipart posts a form with files: pairs of a field and its value, where "field=name" is a file.
+// postMultipart posts a multipart form, given as pairs of field name and value. A field name of the
+// form "field=filename" sends a file.
 func (p testUser) postMultipart(path string, pairs ...string) testResponse {
 	p.t.Helper()
 	body, contentType := encodeMultipart(pairs...)
@@ -95,7 +98,7 @@ func encodeMultipart(pairs ...string) (body []byte, contentType string) {
 	m := multipart.NewWriter(&b)
 	for pair := range slices.Chunk(pairs, 2) {
 		if field, name, file := strings.Cut(pair[0], "="); file {
-			w, _ := m.CreateFormFile(field, name) // a buffer never fails
+			w, _ := m.CreateFormFile(field, name) // writing to a buffer never fails
 			io.WriteString(w, pair[1])
 		} else {
 			m.WriteField(field, pair[1])
@@ -105,12 +108,12 @@ func encodeMultipart(pairs ...string) (body []byte, contentType string) {
 	return b.Bytes(), m.FormDataContentType()
 }
 
-// makeZip packs pairs of a name and its text.
+// makeZip returns a zip archive of files, given as pairs of name and content.
 func makeZip(pairs ...string) string {
 	var b strings.Builder
 	z := zip.NewWriter(&b)
 	for pair := range slices.Chunk(pairs, 2) {
-		w, _ := z.Create(pair[0]) // a buffer never fails
+		w, _ := z.Create(pair[0]) // writing to a buffer never fails
 		io.WriteString(w, pair[1])
 	}
 	z.Close()
@@ -123,7 +126,7 @@ func (a testResponse) visibleText() string {
 	return strings.Join(strings.Fields(html.UnescapeString(markupPattern.ReplaceAllString(a.Body, " "))), " ")
 }
 
-// assertContains fails the test unless people read all of these on the page.
+// assertContains fails the test unless the visible text of the page contains all of wants.
 func (a testResponse) assertContains(wants ...string) testResponse {
 	a.t.Helper()
 	for _, want := range wants {
@@ -134,7 +137,7 @@ func (a testResponse) assertContains(wants ...string) testResponse {
 	return a
 }
 
-// assertOmits is the opposite, for the markup too.
+// assertOmits fails the test if the page, including its markup, contains any of texts.
 func (a testResponse) assertOmits(texts ...string) testResponse {
 	a.t.Helper()
 	for _, text := range texts {
@@ -145,7 +148,7 @@ func (a testResponse) assertOmits(texts ...string) testResponse {
 	return a
 }
 
-// mustMatch returns the group of a pattern in the markup.
+// mustMatch returns the first capture group of pattern in the page's markup.
 func (a testResponse) mustMatch(pattern string) string {
 	a.t.Helper()
 	m := regexp.MustCompile(pattern).FindStringSubmatch(a.Body)
@@ -155,13 +158,13 @@ func (a testResponse) mustMatch(pattern string) string {
 	return html.UnescapeString(m[1])
 }
 
-// hiddenFieldValue is the value of a hidden one.
+// hiddenFieldValue returns the value of a hidden form field.
 func (a testResponse) hiddenFieldValue(name string) string {
 	a.t.Helper()
 	return a.mustMatch(`name="` + name + `" value="([^"]*)"`)
 }
 
-// textareaContent is the text in the editor.
+// textareaContent returns the text in the edit form.
 func (a testResponse) textareaContent() string {
 	a.t.Helper()
 	return a.mustMatch(`(?s)<textarea name="text"[^>]*>\n(.*?)</textarea>`)

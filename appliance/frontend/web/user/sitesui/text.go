@@ -14,24 +14,27 @@ import (
 )
 
 const (
-	// maxTextBytes bounds a file that is edited, in bytes.
+	// maxTextBytes is the maximum size of a file that can be edited, in bytes.
 	maxTextBytes = 1_000_000
-	// maxSubmittedTextBytes bounds what is still shown again when it is too long for that.
+	// maxSubmittedTextBytes is the maximum size of a submitted text that is too long to save but is
+	// still shown to the user again.
 	maxSubmittedTextBytes = 4 * maxTextBytes
 )
 
-// errNotEditable says that a file cannot be edited.
+// errNotEditable means that a file is not text or is too large to edit.
 var errNotEditable = errors.New("no text, or too long")
 
-// textFile is a file as makers see it now.
+// textFile is the current content of a file as editors see it.
 type textFile struct {
 	content string
-	etag    string // its ETag; empty when it is not there
-	// isPublished says that there is no draft yet.
+	etag    string // empty if the file does not exist
+	// isPublished is true if the file was read from the published site because there is no draft
+	// yet.
 	isPublished bool
 }
 
-// contentFingerprint stands for the text. An ETag would not do: a file gets another when a draft is begun.
+// contentFingerprint returns a hash of the content, or "" if the file does not exist. The ETag
+// cannot serve this purpose, because a file gets a new ETag when a draft is started.
 func (t textFile) contentFingerprint() string {
 	if t.etag == "" {
 		return ""
@@ -39,12 +42,14 @@ func (t textFile) contentFingerprint() string {
 	return fingerprint(t.content)
 }
 
-// normalizeText returns a text as it comes back from a browser in which nobody has typed, with our ends of lines.
+// normalizeText converts line endings to "\n" and replaces invalid UTF-8. A text that makes a round
+// trip through a browser without being edited is then unchanged.
 func normalizeText(raw string) string {
 	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.ToValidUTF8(raw, "\ufffd"))
 }
 
-// readTextFile returns a file of the draft, or the published one while there is no draft, in whatever coding it is.
+// readTextFile returns a file from the draft, or from the published site if there is no draft. It
+// detects the file's character encoding and converts the text to UTF-8.
 func (q *siteRequest) readTextFile(file string) (textFile, error) {
 	root, err := q.workingRoot(q.R.Context())
 	if err != nil {
@@ -74,15 +79,18 @@ func (q *siteRequest) readTextFile(file string) (textFile, error) {
 	return t, nil
 }
 
-// editConflictError says that a file is no longer what a maker began with, and what it is now.
+// editConflictError means that a file has changed since the editor started from it. It holds the
+// current content.
 type editConflictError struct{ current textFile }
 
-// Error says so.
+// Error implements the error interface.
 func (*editConflictError) Error() string { return "changed by somebody else" }
 
-// writeTextFile puts a text into the draft, unless it is there. It never replaces another than that of base: then the error is a *clash.
+// writeTextFile writes newText to file in the draft, unless the file already has that content. It
+// only overwrites the text whose fingerprint is base. If the file has other content, it returns an
+// *editConflictError.
 func (q *siteRequest) writeTextFile(file, newText, base string) (space.WriteResult, error) {
-	for range 4 { // the draft is begun, and others may be faster
+	for range 4 { // retry after starting the draft or losing a race
 		current, err := q.readTextFile(file)
 		switch {
 		case err != nil:
@@ -91,7 +99,7 @@ func (q *siteRequest) writeTextFile(file, newText, base string) (space.WriteResu
 			return space.WriteResult{}, nil
 		case current.etag != "" && current.contentFingerprint() != base:
 			return space.WriteResult{}, &editConflictError{current}
-		case current.isPublished: // its copy has another ETag, and what is refused would lie among the removed
+		case current.isPublished: // the draft's copy gets a new ETag, and a rejected write would land in the trash
 			if err := q.draft.BeginDraft(q.R.Context()); err != nil {
 				return space.WriteResult{}, err
 			}
@@ -108,7 +116,7 @@ func (q *siteRequest) writeTextFile(file, newText, base string) (space.WriteResu
 	return space.WriteResult{}, space.ErrPrecondition
 }
 
-// putDraftFile stores a file in the draft, which is begun if there is none.
+// putDraftFile stores a file in the draft. It starts a draft if there is none.
 func (q *siteRequest) putDraftFile(file string, r io.Reader, opt space.PutOptions) (space.WriteResult, error) {
 	ctx, draftPath := q.R.Context(), site.DraftDir+"/"+file
 	if err := q.draft.BeginDraft(ctx); err != nil {

@@ -15,25 +15,30 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// uploadFormData is the place on a page where a folder, a ZIP or an app is brought.
+// uploadFormData is the template data for the area of a page where the user uploads a folder, a zip
+// archive or an app.
 type uploadFormData struct {
 	ActionURL, IdempotencyKey string
-	AsksForTitle              bool // for a title, where no script takes that from above
+	AsksForTitle              bool // ask for a title, unless a script copies it from the form above
 }
 
-// maxFormFields bounds the fields before the files of a form.
+// maxFormFields is the maximum number of fields that may precede the files in a form.
 const maxFormFields = 16
 
-// streamingForm is a form with files, which are read as they come. Its fields stand before them.
+// streamingForm is a multipart form whose files are read as they arrive. Its ordinary fields must
+// precede the files.
 type streamingForm struct {
 	fields    map[string]string
 	reader    *multipart.Reader
-	firstFile *multipart.Part // of the files; nil when there is none, and once it is taken
+	firstFile *multipart.Part // the first file; nil if there is none or it has been consumed
 }
 
-// readFormFields reads a form up to its first file. Of each field it takes so many bytes, and one more if there are more.
+// readFormFields reads a multipart form up to its first file. It reads at most limit+1 bytes of a
+// field, so that the caller can detect a field that is too long. The limit shrinks by the size of
+// each field, but not below [page.MaxFormBytes].
 func (q *request) readFormFields(limit int64) (*streamingForm, error) {
-	// Only the form's last line is its end: package multipart takes a body that ends within a heading for a whole one.
+	// Only the closing boundary may end the form. Package multipart treats a body that ends inside
+	// the headers of a part as complete, so a reader that always fails is appended to the body.
 	q.R.Body = io.NopCloser(io.MultiReader(q.R.Body, strings.NewReader("\r\n"), truncationReader{}))
 	reader, err := q.R.MultipartReader()
 	if err != nil {
@@ -42,7 +47,7 @@ func (q *request) readFormFields(limit int64) (*streamingForm, error) {
 	p := &streamingForm{fields: map[string]string{}, reader: reader}
 	for range maxFormFields {
 		part, err := reader.NextPart()
-		if err == io.EOF { // not one that wraps it: a line that ended
+		if err == io.EOF { // not errors.Is: a wrapped EOF means a broken connection
 			return p, nil
 		}
 		if err != nil {
@@ -61,13 +66,14 @@ func (q *request) readFormFields(limit int64) (*streamingForm, error) {
 	return nil, page.ErrFormTooLarge
 }
 
-// partFilePath is the name of a file with the folders that it was in, which Part.FileName drops; empty for a field.
+// partFilePath returns the file name of part including its folders, which [multipart.Part.FileName]
+// drops. It returns "" for an ordinary field.
 func partFilePath(part *multipart.Part) string {
-	_, params, _ := mime.ParseMediaType(part.Header.Get("Content-Disposition")) // else it has no name
+	_, params, _ := mime.ParseMediaType(part.Header.Get("Content-Disposition")) // on error, the part has no file name
 	return strings.ReplaceAll(params["filename"], "%22", `"`)
 }
 
-// nextFile gives the files one after the other, and then io.EOF.
+// nextFile returns the next file of the form, or [io.EOF] after the last file.
 func (p *streamingForm) nextFile() (draft.UploadedFile, error) {
 	part := p.firstFile
 	for p.firstFile = nil; part == nil || partFilePath(part) == ""; {
@@ -81,16 +87,16 @@ func (p *streamingForm) nextFile() (draft.UploadedFile, error) {
 	return draft.UploadedFile{Path: partFilePath(part), Body: filePartReader{part}}, nil
 }
 
-// truncationReader is what follows the body of a form.
+// truncationReader is appended to the body of a form so that reading past the end fails.
 type truncationReader struct{}
 
-// Read always fails.
+// Read always returns [space.ErrUploadTruncated].
 func (truncationReader) Read([]byte) (int, error) { return 0, space.ErrUploadTruncated }
 
-// filePartReader is a file of a form, of which it is said when it breaks off.
+// filePartReader reads one file of a form and reports a read failure as a truncated upload.
 type filePartReader struct{ io.Reader }
 
-// Read returns space.ErrUploadTruncated for all that is not the end.
+// Read replaces every error other than [io.EOF] with [space.ErrUploadTruncated].
 func (w filePartReader) Read(b []byte) (int, error) {
 	n, err := w.Reader.Read(b)
 	if err != nil && err != io.EOF {
@@ -99,7 +105,8 @@ func (w filePartReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// titleFromPath is what a site is called whose first file has a path: as its folder, or as the ZIP.
+// titleFromPath derives a site title from the path of the first uploaded file. The title is the
+// name of the top folder, or else the name of the zip archive without its extension.
 func titleFromPath(file string) string {
 	top, _, inFolder := strings.Cut(strings.TrimLeft(strings.ReplaceAll(file, `\`, "/"), "/"), "/")
 	if !inFolder {
@@ -108,11 +115,13 @@ func titleFromPath(file string) string {
 	return sharedspace.TruncateTitle(top)
 }
 
-// beginUpload reads the beginning of a drop. Without a file in it, it has led back.
+// beginUpload reads an upload form up to its first file. If the form has no file or cannot be
+// accepted, ok is false and the handler must return. Unless an error is returned, the browser has
+// then been redirected to back.
 func (q *request) beginUpload(back string) (_ *streamingForm, ok bool, _ error) {
 	p, err := q.readFormFields(page.MaxFormBytes)
 	if err == nil {
-		err = q.Sites.CheckCanCommit() // before the files take their time
+		err = q.Sites.CheckCanCommit() // check before the files are transferred
 	}
 	if err != nil {
 		return nil, false, q.redirectWithResult(err, back, back, page.Flash{})
@@ -123,7 +132,8 @@ func (q *request) beginUpload(back string) (_ *streamingForm, ok bool, _ error) 
 	return p, p.firstFile != nil, nil
 }
 
-// handleCreateFromUpload makes a site of what is dropped. If that is refused the site is there, empty, and says why.
+// handleCreateFromUpload creates a site from the uploaded files. If the files are rejected, the
+// site remains, empty, and its page shows the reason.
 func (q *request) handleCreateFromUpload() error {
 	const back = "/sites/new"
 	p, ok, err := q.beginUpload(back)
@@ -139,6 +149,7 @@ func (q *request) handleCreateFromUpload() error {
 	return q.redirectWithResult(err, siteReq.overviewURL(), siteReq.overviewURL(), siteReq.publishResultFlash("sites.made", r))
 }
 
+// handleUploadVersion replaces the site's content with the uploaded files and publishes them.
 func (q *siteRequest) handleUploadVersion() error {
 	p, ok, err := q.beginUpload(q.overviewURL())
 	if !ok {
