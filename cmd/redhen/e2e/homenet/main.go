@@ -60,7 +60,7 @@ func UnavailableReason() string {
 	case statusReady:
 		return ""
 	case "":
-		return "the tests were not begun by homes.Main"
+		return "the tests were not started by homenet.Main"
 	default:
 		return reason
 	}
